@@ -7,18 +7,19 @@
 //     client.kv().put("/greeting", "hello");
 //     lock.unlock();
 //
-// Ownership: objects own what they hold. They can be moved, but not copied (except Error and plain values). A
-// moved-from or empty object returns zero values, and its calls fail with INVALID_ARGUMENT. ~Client closes the client,
-// which takes at most 5 s by default; locks, registrations and subscriptions keep their client alive. ~Lock,
-// ~Leadership and ~Lease release what is held, and ~Registration deregisters, all in the background. ~Subscription
-// waits for a running handler, and ~ConfigManager for its validator, except inside a handler. A std::string_view that a
-// function returns lives as long as the object that returned it.
+// Ownership: objects own what they hold. They can be moved, but not copied (except Error and plain values). A moved-
+// from or empty object returns zero values, and its calls fail with INVALID_ARGUMENT. ~Client closes the client, which
+// takes at most 5 s by default. That ends its locks, leaderships, leases, registrations and subscriptions, so keep the
+// client for as long as you need them. Their objects stay safe to use and to destroy. ~Lock, ~Leadership and ~Lease
+// release what is held, and ~Registration deregisters, all in the background. ~Subscription waits for a running
+// handler, and ~ConfigManager for its validator, except inside a handler. A std::string_view that a function returns
+// lives as long as the object that returned it. Every call works on a const object, and from any thread.
 //
-// Errors: each function that can fail throws Error. It also has a noexcept overload, which takes all parameters and an
-// `Error &` as the last one. This overload sets the error and returns an empty optional (or false, or 0); on success it
-// clears the error. With -fno-exceptions, only these overloads exist. Running out of memory is an error too:
-// RESOURCE_EXHAUSTED. A program may consist of object files with and without exceptions. Their classes are different
-// types, so pass handles of the C interface between them.
+// Errors: each function that can fail throws Error. It also has noexcept overloads with an `Error &` after the last
+// argument; optional arguments may be left out. These set the error and return an empty optional (or false, or 0); on
+// success they clear the error. With -fno-exceptions, only these overloads exist. Running out of memory is an error
+// too: RESOURCE_EXHAUSTED. A program may consist of object files with and without exceptions. Their classes are
+// different types, so pass handles of the C interface between them.
 //
 // Time limits are durations or points in time (Timeout). If you compute a limit, pass it as a point in time: a
 // remaining duration could be 0, which is the default of a call and often no limit.
@@ -51,6 +52,7 @@
 #include "gocore_etcd/leases.hpp"
 #include "gocore_etcd/lock.hpp"
 #include "gocore_etcd/log.hpp"
+#include "gocore_etcd/losable.hpp"
 #include "gocore_etcd/loss.hpp"
 #include "gocore_etcd/previous.hpp"
 #include "gocore_etcd/put.hpp"

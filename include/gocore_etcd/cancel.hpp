@@ -11,7 +11,7 @@ GOCORE_ETCD_BEGIN
 class CancelToken {
 public:
     CancelToken() noexcept : handle_(gocore_etcd_cancel_token_new()) {}
-    void cancel() noexcept { gocore_etcd_cancel_token_cancel(handle_.get()); }
+    void cancel() const noexcept { gocore_etcd_cancel_token_cancel(handle_.get()); }
     bool is_cancelled() const noexcept { return gocore_etcd_cancel_token_is_cancelled(handle_.get()); }
     const gocore_etcd_cancel_token *get() const noexcept { return handle_.get(); }
 

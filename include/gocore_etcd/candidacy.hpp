@@ -61,14 +61,14 @@ public:
         return detail::taken_as<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
     }
     /// Ends the candidacy: gives the leadership back, or leaves the queue. False on an error.
-    bool resign(Timeout timeout, Error &error) noexcept
+    bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As resign, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
-    template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_candidacy_resign_async(handle_.get(), timeout.for_request(), callback...,
@@ -76,12 +76,15 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    bool resign(Error &error) const noexcept { return resign({}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    void resign(Timeout timeout = {})
+    void resign(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return resign(timeout, error); });
     }
-    template <typename Handler> void resign_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void resign_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return resign_async(timeout, std::forward<Handler>(handler), error); });
     }

@@ -90,9 +90,9 @@ public:
     /// The figures of the client in the text format of Prometheus. Empty on an error.
     std::string metrics(Error &error) const noexcept { return told(gocore_etcd_client_metrics, error); }
     /// The handle, for functions of the C interface.
-    gocore_etcd_client *get() noexcept { return handle_.get(); }
+    gocore_etcd_client *get() const noexcept { return handle_.get(); }
     /// Runs the handlers that are due on this thread (see Config::dispatch). Returns how many ran.
-    size_t dispatch(size_t max, Timeout timeout, Error &error) noexcept
+    size_t dispatch(size_t max, Timeout timeout, Error &error) const noexcept
     {
         size_t count = 0;
         gocore_etcd_client_dispatch(handle_.get(), max, timeout.for_wait(), &count, detail::Slot(error));
@@ -101,19 +101,24 @@ public:
     /// A file descriptor that is readable while handlers are due. -1 without Config::dispatch.
     int dispatch_fd() const noexcept { return gocore_etcd_client_dispatch_fd(handle_.get()); }
     /// Closes the client and waits for it. False on an error.
-    bool close(Timeout timeout, Error &error) noexcept
+    bool close(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_client_close(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As close, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
-    template <typename Handler> bool close_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool close_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_client_close_async(handle_.get(), timeout.for_wait(), callback..., detail::Slot(error));
         });
     }
+
+    // The same calls with default arguments.
+    size_t dispatch(Error &error) const noexcept { return dispatch(0, {}, error); }
+    size_t dispatch(size_t max, Error &error) const noexcept { return dispatch(max, {}, error); }
+    bool close(Error &error) const noexcept { return close({}, error); }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static Client connect(const Config &config)
@@ -140,15 +145,15 @@ public:
     {
         return detail::thrown([&](Error &error) { return metrics(error); });
     }
-    size_t dispatch(size_t max = 0, Timeout timeout = {})
+    size_t dispatch(size_t max = 0, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return dispatch(max, timeout, error); });
     }
-    void close(Timeout timeout = {})
+    void close(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return close(timeout, error); });
     }
-    template <typename Handler> void close_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void close_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return close_async(timeout, std::forward<Handler>(handler), error); });
     }

@@ -81,22 +81,31 @@ private:
     gocore_etcd_config_manager_settings plain_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
 };
 
-/// Lets a program change a configuration. An empty text changes nothing.
-template <typename Change>
-void change(Change &changes, const char *json, gocore_etcd_config_draft *draft) noexcept
-{
-    guarded([&] {
-        const std::string changed = changes(view(json));
-        if (!changed.empty())
-            gocore_etcd_config_draft_set(draft, changed.c_str());
-    });
-}
+/// The program's function that changes a configuration. If it fails, it sets no draft, so that the update stores nothing.
+template <typename Change> struct Changer {
+    Change change;
+    /// Why the function has failed. Converts to false if it has not.
+    Error failure = {};
+
+    /// An empty string changes nothing.
+    void operator()(const char *json, gocore_etcd_config_draft *draft) noexcept
+    {
+        failure = caught(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "config.update: invalid argument: change", [&] {
+            const std::string changed = change(view(json));
+            Error error;
+            if (!changed.empty() && json_text(changed, error) != nullptr)
+                gocore_etcd_config_draft_set(draft, changed.c_str());
+            return error;
+        });
+    }
+};
 
 /// What an update that does not block calls.
-template <typename Change, typename Handler> struct Updating {
-    Change change;
+template <typename Change, typename Handler> struct AsyncUpdate {
+    Changer<Change> changer;
     Handler handler;
-    void operator()(const Error &result) { handler(result); }
+    /// After a timeout the function may still run, so its failure is only read after a success.
+    void operator()(const Error &result) { handler(result ? result : changer.failure); }
 };
 
 using Validate = std::function<std::string(std::string_view json)>;
@@ -230,20 +239,21 @@ public:
     std::string get(Error &error) const noexcept
     {
         return detail::contained(error, [&] {
-            const detail::Text json(gocore_etcd_config_manager_get(handle_.get()));
+            const detail::Text json(
+                detail::or_error(gocore_etcd_config_manager_get(handle_.get()), handle_.get(), error));
             return std::string(detail::view(json.get()));
         });
     }
     /// Reads the configuration from all sources and puts it in force. False on an error; then the configuration in
     /// force stays.
-    bool read(Timeout timeout, Error &error) noexcept
+    bool read(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_read(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As read, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
-    template <typename Handler> bool read_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool read_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_read_async(handle_.get(), timeout.for_request(), callback...,
@@ -252,7 +262,7 @@ public:
     }
     /// Stores a whole configuration in the base and puts it in force. False on an error; then the configuration in
     /// force stays.
-    bool write(const std::string &json, Timeout timeout, Error &error) noexcept
+    bool write(const std::string &json, Timeout timeout, Error &error) const noexcept
     {
         const char *document = detail::json_text(json, error);
         return document != nullptr && gocore_etcd_config_manager_write(handle_.get(), document, timeout.for_request(),
@@ -260,7 +270,7 @@ public:
     }
     /// As write, without blocking; see read_async.
     template <typename Handler>
-    bool write_async(const std::string &json, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool write_async(const std::string &json, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const char *document = detail::json_text(json, error);
         return document != nullptr && detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -270,27 +280,32 @@ public:
     }
     /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as text, or an empty text
     /// to change nothing. It runs again if somebody else has changed one of the same values meanwhile. False on an error.
-    template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) noexcept
+    /// If `change` throws, nothing is stored: the error is INVALID_ARGUMENT with the exception's message, and the overload
+    /// without an Error rethrows the exception.
+    template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) const noexcept
     {
+        using Changer = detail::Changer<Change &>;
+        Changer changer{change};
         const gocore_etcd_config_update_callback callback = [](void *data, const char *json,
                                                                gocore_etcd_config_draft *draft) {
-            detail::change(*static_cast<std::remove_reference_t<Change> *>(data), json, draft);
+            (*static_cast<Changer *>(data))(json, draft);
         };
-        void *data = const_cast<void *>(static_cast<const void *>(std::addressof(change)));
-        return gocore_etcd_config_manager_update(handle_.get(), callback, data, timeout.for_request(),
-                                                 detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+        gocore_etcd_config_manager_update(handle_.get(), callback, &changer, timeout.for_request(), detail::Slot(error));
+        if (!error)
+            error = changer.failure;
+        return !error;
     }
     /// As update, without blocking; see read_async. `change` runs where handlers do.
     template <typename Change, typename Handler>
-    bool update_async(Change &&change, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool update_async(Change &&change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        using Both = detail::Updating<std::decay_t<Change>, std::decay_t<Handler>>;
+        using Both = detail::AsyncUpdate<std::decay_t<Change>, std::decay_t<Handler>>;
         const gocore_etcd_config_update_callback changes = [](void *data, const char *json,
                                                               gocore_etcd_config_draft *draft) {
-            detail::change(detail::UserData<Both>::of(data).change, json, draft);
+            detail::UserData<Both>::of(data).changer(json, draft);
         };
         return detail::contained(error, [&] {
-            Both both{std::forward<Change>(change), std::forward<Handler>(handler)};
+            Both both{{std::forward<Change>(change)}, std::forward<Handler>(handler)};
             return detail::completed(std::move(both), error, [&](auto... callback) {
                 return gocore_etcd_config_manager_update_async(handle_.get(), changes, timeout.for_request(),
                                                                callback..., detail::Slot(error));
@@ -299,13 +314,13 @@ public:
     }
     /// Reads the configuration and then watches all its sources. False on an error. If the base cannot be reached, it is
     /// watched all the same; without a limit, this waits for it.
-    bool start_watch(Timeout timeout, Error &error) noexcept
+    bool start_watch(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_start_watch(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As start_watch, without blocking; see read_async.
-    template <typename Handler> bool start_watch_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool start_watch_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_start_watch_async(handle_.get(), timeout.for_request(), callback...,
@@ -314,7 +329,7 @@ public:
     }
     /// Ends the watch and waits for a running validator, except inside a handler. False if the validator still runs
     /// after `timeout` (zero: no limit).
-    bool stop_watch(Timeout timeout, Error &error) noexcept
+    bool stop_watch(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_stop_watch(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
@@ -331,10 +346,10 @@ public:
     Error last_error() const noexcept { return Error(gocore_etcd_config_manager_last_error(handle_.get())); }
     /// Returns to the initial state: ends the watch and the subscriptions, and applies the defaults. What is stored
     /// does not change.
-    void reset() noexcept { gocore_etcd_config_manager_reset(handle_.get()); }
+    void reset() const noexcept { gocore_etcd_config_manager_reset(handle_.get()); }
     /// Runs `handler(std::string_view old_json, std::string_view new_json)` whenever the configuration in force
     /// changes. A slow handler receives several changes as one. Empty on an error.
-    template <typename Handler> Subscription on_change(Handler &&handler, Error &error) noexcept
+    template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_change_callback callback = [](void *data, const char *old_json,
@@ -347,7 +362,7 @@ public:
     }
     /// Runs `handler(const Error &)` with each error that occurs while the configuration is watched. The configuration
     /// in force stays. Empty on an error.
-    template <typename Handler> Subscription on_error(Handler &&handler, Error &error) noexcept
+    template <typename Handler> Subscription on_error(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_error_callback callback = [](void *data, const gocore_etcd_error *problem) {
@@ -359,6 +374,16 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    template <typename Change> bool update(Change &&change, Error &error) const noexcept
+    {
+        return update(std::forward<Change>(change), {}, error);
+    }
+    bool read(Error &error) const noexcept { return read({}, error); }
+    bool write(const std::string &json, Error &error) const noexcept { return write(json, {}, error); }
+    bool start_watch(Error &error) const noexcept { return start_watch({}, error); }
+    bool stop_watch(Error &error) const noexcept { return stop_watch({}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigManager create(const ConfigManagerSettings &settings)
     {
@@ -368,54 +393,65 @@ public:
     {
         return *detail::thrown([&](Error &error) { return create(settings, environment_prefix, error); });
     }
-    template <typename Change> void update(Change &&change, Timeout timeout = {})
+    template <typename Change> void update(Change &&change, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return update(std::forward<Change>(change), timeout, error); });
+        std::exception_ptr exception;
+        const auto remembering = [&](std::string_view json) -> std::string {
+            try {
+                return change(json);
+            } catch (...) {
+                exception = std::current_exception();
+                return {};
+            }
+        };
+        detail::thrown([&](Error &error) { return update(remembering, timeout, error); });
+        if (exception)
+            std::rethrow_exception(exception);
     }
     std::string get() const
     {
         return detail::thrown([&](Error &error) { return get(error); });
     }
-    void read(Timeout timeout = {})
+    void read(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return read(timeout, error); });
     }
-    template <typename Handler> void read_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void read_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return read_async(timeout, std::forward<Handler>(handler), error); });
     }
-    void write(const std::string &json, Timeout timeout = {})
+    void write(const std::string &json, Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return write(json, timeout, error); });
     }
-    template <typename Handler> void write_async(const std::string &json, Timeout timeout, Handler &&handler)
+    template <typename Handler> void write_async(const std::string &json, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return write_async(json, timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Change, typename Handler>
-    void update_async(Change &&change, Timeout timeout, Handler &&handler)
+    void update_async(Change &&change, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return update_async(std::forward<Change>(change), timeout, std::forward<Handler>(handler), error);
         });
     }
-    void start_watch(Timeout timeout = {})
+    void start_watch(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return start_watch(timeout, error); });
     }
-    template <typename Handler> void start_watch_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void start_watch_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return start_watch_async(timeout, std::forward<Handler>(handler), error); });
     }
-    void stop_watch(Timeout timeout = {})
+    void stop_watch(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return stop_watch(timeout, error); });
     }
-    template <typename Handler> Subscription on_change(Handler &&handler)
+    template <typename Handler> Subscription on_change(Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription on_error(Handler &&handler)
+    template <typename Handler> Subscription on_error(Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return on_error(std::forward<Handler>(handler), error); });
     }

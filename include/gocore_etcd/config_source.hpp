@@ -99,7 +99,7 @@ using Text = Handle<char, gocore_etcd_string_free>;
 
 } // namespace detail
 
-/// Stores one configuration document. It keeps its client alive.
+/// Stores one configuration document. If that is in etcd, calls fail with CLOSED once the client is destroyed.
 class ConfigSource {
 public:
     ConfigSource() noexcept = default;
@@ -125,7 +125,7 @@ public:
     ///
     /// If etcd does not answer, a client that is lazy and has a cache_dir returns the last known document. Save that one
     /// only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
-    ConfigDocument load(Timeout timeout, Error &error) noexcept
+    ConfigDocument load(Timeout timeout, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             char *json = nullptr;
@@ -139,7 +139,7 @@ public:
     }
     /// As load, without blocking. `handler(ConfigDocument, Error)` runs exactly once with the result, possibly before
     /// this returns. False on an error; then the handler never runs.
-    template <typename Handler> bool load_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool load_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json,
@@ -157,7 +157,7 @@ public:
         });
     }
     /// Replaces the whole document. Returns the revision, or 0 for a file.
-    int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) noexcept
+    int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_config_save_options given = detail::plain(options);
         const char *document = detail::json_text(json, error);
@@ -169,7 +169,8 @@ public:
     }
     /// As save, without blocking; see load_async. The handler is `handler(int64_t revision, Error)`.
     template <typename Handler>
-    bool save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler, Error &error) noexcept
+    bool save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler,
+                    Error &error) const noexcept
     {
         const gocore_etcd_config_save_options plain = detail::plain(options);
         const char *document = detail::json_text(json, error);
@@ -182,7 +183,7 @@ public:
     /// Watches the document: `handler(std::optional<ConfigChange>, Error problem)` receives the current document first,
     /// and then the whole document after every change. `problem` converts to false if there is none; otherwise the last
     /// document remains valid, and the watch continues. Client::close ends the watch. Empty on an error.
-    template <typename Handler> Subscription watch(Handler &&handler, Error &error) noexcept
+    template <typename Handler> Subscription watch(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_watch_callback callback = [](void *data, const gocore_etcd_config_change *change,
@@ -195,29 +196,33 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    ConfigDocument load(Error &error) const noexcept { return load({}, error); }
+    int64_t save(const std::string &json, Error &error) const noexcept { return save(json, {}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigSource file(const std::string &path, const std::string &name)
     {
         return *detail::thrown([&](Error &error) { return file(path, name, error); });
     }
-    ConfigDocument load(Timeout timeout = {})
+    ConfigDocument load(Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return load(timeout, error); });
     }
-    template <typename Handler> void load_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void load_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return load_async(timeout, std::forward<Handler>(handler), error); });
     }
-    int64_t save(const std::string &json, const ConfigSaveOptions &options = {})
+    int64_t save(const std::string &json, const ConfigSaveOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return save(json, options, error); });
     }
     template <typename Handler>
-    void save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler)
+    void save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription watch(Handler &&handler)
+    template <typename Handler> Subscription watch(Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return watch(std::forward<Handler>(handler), error); });
     }
@@ -232,7 +237,7 @@ template <typename Client> class WithConfigSources {
 public:
     /// Opens the configuration `name` in etcd. An empty name means "config". Sends no request. Empty on an error.
     std::optional<ConfigSource> config_source(const std::string &name, const ConfigSourceOptions &options,
-                                              Error &error) noexcept
+                                              Error &error) const noexcept
     {
         gocore_etcd_config_source_options given = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
         given.allow_nested_name = options.allow_nested_name ? 1 : 0;
@@ -240,12 +245,19 @@ public:
         if (text == nullptr)
             return {};
         gocore_etcd_config_source *source = nullptr;
-        gocore_etcd_config_source_open(static_cast<Client *>(this)->get(), text, &given, &source, detail::Slot(error));
+        gocore_etcd_client *client = static_cast<const Client *>(this)->get();
+        gocore_etcd_config_source_open(client, text, &given, &source, detail::Slot(error));
         return detail::taken_as<ConfigSource>(source);
     }
 
+    // The same calls with default arguments.
+    std::optional<ConfigSource> config_source(const std::string &name, Error &error) const noexcept
+    {
+        return config_source(name, {}, error);
+    }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    ConfigSource config_source(const std::string &name, const ConfigSourceOptions &options = {})
+    ConfigSource config_source(const std::string &name, const ConfigSourceOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return config_source(name, options, error); });
     }

@@ -22,7 +22,7 @@ inline const char *service_name(const std::string &name, Error &error) noexcept
 template <typename Client> class WithDiscovery {
 public:
     /// Returns the current instances of a service. None if it has no instances, and on an error.
-    Instances discover(const std::string &name, Timeout timeout, Error &error) noexcept
+    Instances discover(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::service_name(name, error);
         if (text == nullptr)
@@ -37,7 +37,7 @@ public:
     /// As discover, without blocking. `handler(Instances, Error)` runs exactly once with the result, possibly before
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool discover_async(const std::string &name, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool discover_async(const std::string &name, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const char *text = detail::service_name(name, error);
         const auto start = [&](auto... callback) {
@@ -50,7 +50,7 @@ public:
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for people and
     /// tools.
-    std::vector<std::string> services(Timeout timeout, Error &error) noexcept
+    std::vector<std::string> services(Timeout timeout, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             gocore_etcd_service_listing *listing = nullptr;
@@ -60,7 +60,7 @@ public:
         });
     }
     /// As services, without blocking; see discover_async. The handler is `handler(std::vector<std::string>, Error)`.
-    template <typename Handler> bool services_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool services_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
             return gocore_etcd_discovery_services_async(client(), timeout.for_request(), callback...,
@@ -73,7 +73,7 @@ public:
     /// Watches a service: `handler(const ServiceEvent &)` receives an event for each current instance, and then every
     /// change, in order. Applying the events in order always gives the correct list of instances. Empty on an error.
     template <typename Handler>
-    Subscription watch_service(const std::string &name, Handler &&handler, Error &error) noexcept
+    Subscription watch_service(const std::string &name, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const char *text = detail::service_name(name, error);
@@ -88,7 +88,7 @@ public:
     }
     /// Creates a live list of the instances of a service. Create one for each service that you call, and keep it. Empty
     /// on an error.
-    [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, Error &error) noexcept
+    [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, Error &error) const noexcept
     {
         const char *text = detail::service_name(name, error);
         if (text == nullptr)
@@ -99,7 +99,7 @@ public:
     }
     /// As above, with options.
     [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, const ViewOptions &options,
-                                                          Error &error) noexcept
+                                                          Error &error) const noexcept
     {
         gocore_etcd_view_options given = GOCORE_ETCD_VIEW_OPTIONS_INIT;
         given.keep_last_ms = options.keep_last.count();
@@ -111,36 +111,40 @@ public:
         return detail::taken_as<ServiceView>(view);
     }
 
+    // The same calls with default arguments.
+    Instances discover(const std::string &name, Error &error) const noexcept { return discover(name, {}, error); }
+    std::vector<std::string> services(Error &error) const noexcept { return services({}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Instances discover(const std::string &name, Timeout timeout = {})
+    Instances discover(const std::string &name, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return discover(name, timeout, error); });
     }
-    template <typename Handler> void discover_async(const std::string &name, Timeout timeout, Handler &&handler)
+    template <typename Handler> void discover_async(const std::string &name, Timeout timeout, Handler &&handler) const
     {
         detail::thrown(
             [&](Error &error) { return discover_async(name, timeout, std::forward<Handler>(handler), error); });
     }
-    std::vector<std::string> services(Timeout timeout = {})
+    std::vector<std::string> services(Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return services(timeout, error); });
     }
-    template <typename Handler> void services_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void services_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return services_async(timeout, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription watch_service(const std::string &name, Handler &&handler)
+    template <typename Handler> Subscription watch_service(const std::string &name, Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return watch_service(name, std::forward<Handler>(handler), error); });
     }
-    ServiceView service_view(const std::string &name, const ViewOptions &options = {})
+    ServiceView service_view(const std::string &name, const ViewOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return service_view(name, options, error); });
     }
 #endif
 
 private:
-    gocore_etcd_client *client() noexcept { return static_cast<Client *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

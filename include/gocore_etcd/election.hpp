@@ -83,7 +83,7 @@ template <typename Client> class WithElections {
 public:
     /// Campaigns for the leadership of a key and waits until it leads. Empty on an error.
     [[nodiscard]] std::optional<Leadership> campaign(const std::string &key, const std::string &identity,
-                                                     const ElectionOptions &options, Error &error) noexcept
+                                                     const ElectionOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_election_options given = detail::plain(options);
         const detail::Candidate candidate(key, identity, error);
@@ -97,7 +97,7 @@ public:
     }
     /// Takes the leadership if nobody leads or campaigns for it. Empty if somebody does, and on an error.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
-                                                         const ElectionOptions &options, Error &error) noexcept
+                                                         const ElectionOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_election_options given = detail::plain(options);
         const detail::Candidate candidate(key, identity, error);
@@ -112,7 +112,7 @@ public:
     /// possibly before this returns. False on an error; then the handler never runs.
     template <typename Handler>
     bool campaign_async(const std::string &key, const std::string &identity, const ElectionOptions &options,
-                        Handler &&handler, Error &error) noexcept
+                        Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_election_options given = detail::plain(options);
         const detail::Candidate candidate(key, identity, error);
@@ -131,7 +131,7 @@ public:
     template <typename Handler>
     [[nodiscard]] std::optional<Candidacy> candidacy(const std::string &key, const std::string &identity,
                                                      const ElectionOptions &options, Handler &&handler,
-                                                     Error &error) noexcept
+                                                     Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_election_options given = detail::plain(options);
@@ -159,7 +159,7 @@ public:
     /// on an error.
     template <typename Start, typename Stop>
     Subscription run_as_leader(const std::string &key, const std::string &identity, const ElectionOptions &options,
-                               Start &&start, Stop &&stop, Error &error) noexcept
+                               Start &&start, Stop &&stop, Error &error) const noexcept
     {
         using Work = detail::Work<Start, Stop>;
         using Data = detail::UserData<Work>;
@@ -185,7 +185,7 @@ public:
         });
     }
     /// Returns the current leader of a key. Empty if nobody leads, and on an error.
-    std::optional<Leader> leader(const std::string &key, Timeout timeout, Error &error) noexcept
+    std::optional<Leader> leader(const std::string &key, Timeout timeout, Error &error) const noexcept
     {
         const char *name = detail::election_key(key, error);
         if (name == nullptr)
@@ -198,7 +198,8 @@ public:
     /// nobody leads, and then every change. `problem` says why the leader cannot be read, and otherwise converts to
     /// false. An earlier leader never follows a later one, unless the cluster is restored from a backup; then this
     /// starts anew. Empty on an error.
-    template <typename Handler> Subscription observe(const std::string &key, Handler &&handler, Error &error) noexcept
+    template <typename Handler>
+    Subscription observe(const std::string &key, Handler &&handler, Error &error) const noexcept
     {
         const char *name = detail::election_key(key, error);
         if (name == nullptr)
@@ -208,19 +209,32 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    [[nodiscard]] std::optional<Leadership> campaign(const std::string &key, const std::string &identity,
+                                                     Error &error) const noexcept
+    {
+        return campaign(key, identity, {}, error);
+    }
+    [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
+                                                         Error &error) const noexcept
+    {
+        return try_campaign(key, identity, {}, error);
+    }
+    std::optional<Leader> leader(const std::string &key, Error &error) const noexcept { return leader(key, {}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Leadership campaign(const std::string &key, const std::string &identity, const ElectionOptions &options = {})
+    Leadership campaign(const std::string &key, const std::string &identity, const ElectionOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return campaign(key, identity, options, error); });
     }
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
-                                                         const ElectionOptions &options = {})
+                                                         const ElectionOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return try_campaign(key, identity, options, error); });
     }
     template <typename Handler>
     void campaign_async(const std::string &key, const std::string &identity, const ElectionOptions &options,
-                        Handler &&handler)
+                        Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return campaign_async(key, identity, options, std::forward<Handler>(handler), error);
@@ -228,31 +242,31 @@ public:
     }
     template <typename Handler>
     Candidacy candidacy(const std::string &key, const std::string &identity, const ElectionOptions &options,
-                        Handler &&handler)
+                        Handler &&handler) const
     {
         return *detail::thrown(
             [&](Error &error) { return candidacy(key, identity, options, std::forward<Handler>(handler), error); });
     }
     template <typename Start, typename Stop>
     Subscription run_as_leader(const std::string &key, const std::string &identity, const ElectionOptions &options,
-                               Start &&start, Stop &&stop)
+                               Start &&start, Stop &&stop) const
     {
         return detail::thrown([&](Error &error) {
             return run_as_leader(key, identity, options, std::forward<Start>(start), std::forward<Stop>(stop), error);
         });
     }
-    std::optional<Leader> leader(const std::string &key, Timeout timeout = {})
+    std::optional<Leader> leader(const std::string &key, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return leader(key, timeout, error); });
     }
-    template <typename Handler> Subscription observe(const std::string &key, Handler &&handler)
+    template <typename Handler> Subscription observe(const std::string &key, Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return observe(key, std::forward<Handler>(handler), error); });
     }
 #endif
 
 private:
-    gocore_etcd_client *client() noexcept { return static_cast<Client *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

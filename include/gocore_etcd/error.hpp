@@ -30,7 +30,7 @@
 
 // A program may contain object files that were compiled with the header of an earlier version. So public classes keep
 // their size, and inline functions in `detail` whose own classes or results have grown get a new name.
-#define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v2")]]
+#define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v3")]]
 
 GOCORE_ETCD_BEGIN
 
@@ -143,6 +143,18 @@ public:
         : status_(status), maybe_applied_(maybe_applied), text_(text)
     {
     }
+    /// An error with a message of the program's own, which is copied. If there is no memory for that, the message is the
+    /// name of the status.
+    Error(gocore_etcd_status status, const std::string &message) noexcept
+        : status_(status), text_(gocore_etcd_status_text(status))
+    {
+        detail::attempt([&] {
+            const auto copy = std::make_shared<const std::string>(message);
+            // Owns the copy, and points to no error of the C interface.
+            error_ = std::shared_ptr<gocore_etcd_error>(copy, nullptr);
+            text_ = copy->c_str();
+        });
+    }
 
     gocore_etcd_status status() const noexcept { return status_; }
     const char *what() const noexcept override
@@ -198,6 +210,16 @@ private:
 inline Error out_of_memory(bool maybe_applied) noexcept
 {
     return Error(GOCORE_ETCD_STATUS_RESOURCE_EXHAUSTED, "resource exhausted: there is no memory left", maybe_applied);
+}
+
+/// Takes the result of a C getter that only returns NULL for a `handle` that is NULL or was made before a fork. Sets the
+/// error in the second case.
+template <typename T> T *or_error(T *result, const void *handle, Error &error) noexcept
+{
+    if (handle != nullptr && result == nullptr)
+        error = Error(GOCORE_ETCD_STATUS_WRONG_CONTEXT,
+                      "wrong context: made before a fork: objects of the parent cannot be used in the child");
+    return result;
 }
 
 /// Returns the result of `call`. If that runs out of memory, sets the error and returns an empty result.

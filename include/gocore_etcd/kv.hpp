@@ -57,7 +57,7 @@ public:
     gocore_etcd_client *get() const noexcept { return client_; }
 
     /// Reads one key. Empty if it does not exist, and on an error.
-    std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) noexcept
+    std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_get_options given = detail::plain(options);
         return detail::contained(error, [&] {
@@ -71,7 +71,7 @@ public:
     /// As get, without blocking. `handler(std::optional<Entry>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool get_async(std::string_view key, const GetOptions &options, Handler &&handler, Error &error) noexcept
+    bool get_async(std::string_view key, const GetOptions &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_get_options given = detail::plain(options);
         const auto start = [&](auto... callback) {
@@ -82,7 +82,7 @@ public:
             std::forward<Handler>(handler), error, start);
     }
     /// Reads a range of keys.
-    Listing list(const Range &range, Timeout timeout, Error &error) noexcept
+    Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         return detail::contained(error, [&] {
@@ -95,7 +95,7 @@ public:
     }
     /// As list, without blocking; see get_async. The handler is `handler(Listing, Error)`.
     template <typename Handler>
-    bool list_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool list_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         const auto start = [&](auto... callback) {
@@ -106,7 +106,7 @@ public:
             std::forward<Handler>(handler), error, start);
     }
     /// Writes a key. Returns the revision.
-    int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) noexcept
+    int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
                            [&](auto... given) { gocore_etcd_kv_put(client_, given..., detail::Slot(error)); });
@@ -115,7 +115,7 @@ public:
     /// flight at the same time may be applied in any order.
     template <typename Handler>
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
-                   Error &error) noexcept
+                   Error &error) const noexcept
     {
         const gocore_etcd_put_options given = detail::plain(options);
         return detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -124,7 +124,7 @@ public:
         });
     }
     /// Deletes a key or a range. Returns the number of deleted keys.
-    uint64_t remove(const Range &range, Timeout timeout, Error &error) noexcept
+    uint64_t remove(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         uint64_t deleted = 0;
@@ -134,7 +134,7 @@ public:
     }
     /// As remove, without blocking; see get_async. The handler is `handler(uint64_t deleted, Error)`.
     template <typename Handler>
-    bool remove_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool remove_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         return detail::counted<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -145,7 +145,7 @@ public:
     /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. But if
     /// guards are the only conditions and there are no operations for `otherwise`, a guard that does not hold is the
     /// error LOST.
-    TxnResult commit(const Txn &txn, Timeout timeout, Error &error) noexcept
+    TxnResult commit(const Txn &txn, Timeout timeout, Error &error) const noexcept
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;
         const Result result = detail::contained(error, [&] {
@@ -162,7 +162,7 @@ public:
     }
     /// As commit, without blocking; see get_async. The handler is `handler(TxnResult, Error)`.
     template <typename Handler>
-    bool commit_async(const Txn &txn, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool commit_async(const Txn &txn, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             const detail::PlainTxn plain(txn, error);
@@ -177,47 +177,57 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    std::optional<Entry> get(std::string_view key, Error &error) const noexcept { return get(key, {}, error); }
+    Listing list(const Range &range, Error &error) const noexcept { return list(range, {}, error); }
+    int64_t put(std::string_view key, std::string_view value, Error &error) const noexcept
+    {
+        return put(key, value, {}, error);
+    }
+    uint64_t remove(const Range &range, Error &error) const noexcept { return remove(range, {}, error); }
+    TxnResult commit(const Txn &txn, Error &error) const noexcept { return commit(txn, {}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    std::optional<Entry> get(std::string_view key, const GetOptions &options = {})
+    std::optional<Entry> get(std::string_view key, const GetOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return get(key, options, error); });
     }
-    Listing list(const Range &range, Timeout timeout = {})
+    Listing list(const Range &range, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return list(range, timeout, error); });
     }
-    int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {})
+    int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return put(key, value, options, error); });
     }
-    uint64_t remove(const Range &range, Timeout timeout = {})
+    uint64_t remove(const Range &range, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return remove(range, timeout, error); });
     }
-    TxnResult commit(const Txn &txn, Timeout timeout = {})
+    TxnResult commit(const Txn &txn, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return commit(txn, timeout, error); });
     }
-    template <typename Handler> void get_async(std::string_view key, const GetOptions &options, Handler &&handler)
+    template <typename Handler> void get_async(std::string_view key, const GetOptions &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return get_async(key, options, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> void list_async(const Range &range, Timeout timeout, Handler &&handler)
+    template <typename Handler> void list_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return list_async(range, timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler>
-    void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler)
+    void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler) const
     {
         detail::thrown(
             [&](Error &error) { return put_async(key, value, options, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> void remove_async(const Range &range, Timeout timeout, Handler &&handler)
+    template <typename Handler> void remove_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
         detail::thrown(
             [&](Error &error) { return remove_async(range, timeout, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> void commit_async(const Txn &txn, Timeout timeout, Handler &&handler)
+    template <typename Handler> void commit_async(const Txn &txn, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return commit_async(txn, timeout, std::forward<Handler>(handler), error); });
     }
@@ -231,7 +241,7 @@ private:
 template <typename Client> class WithKv {
 public:
     /// Access to keys and values. The client must outlive the result.
-    Kv kv() noexcept { return Kv(static_cast<Client *>(this)->get()); }
+    Kv kv() const noexcept { return Kv(static_cast<const Client *>(this)->get()); }
 };
 
 GOCORE_ETCD_END

@@ -2,9 +2,8 @@
 #ifndef GOCORE_ETCD_LEADERSHIP_HPP
 #define GOCORE_ETCD_LEADERSHIP_HPP
 
-#include "cancel.hpp"
 #include "leader.hpp"
-#include "loss.hpp"
+#include "losable.hpp"
 #include "put.hpp"
 
 #if __cplusplus >= 201703L
@@ -14,13 +13,14 @@ namespace detail {
 class BorrowedLeadership;
 } // namespace detail
 
-/// A leadership. The destructor gives it back in the background. All its functions are const, because the work of
-/// run_as_leader receives a const Leadership.
-class [[nodiscard]] Leadership {
+/// A leadership. The destructor gives it back in the background.
+class [[nodiscard]] Leadership
+    : public Losable<gocore_etcd_leadership, gocore_etcd_leadership_loss_reason, gocore_etcd_leadership_wait_lost,
+                     gocore_etcd_leadership_on_lost, gocore_etcd_leadership_free> {
 public:
     Leadership() noexcept = default;
     /// Takes ownership of a handle of the C interface.
-    explicit Leadership(gocore_etcd_leadership *handle) noexcept : handle_(handle) {}
+    explicit Leadership(gocore_etcd_leadership *handle) noexcept : Losable(handle) {}
 
     /// The full key of the election in etcd, for Kv; lives as long as the leadership. Client::leader and
     /// Client::observe take the key below the prefix; the functions leader and observe of this class need no key.
@@ -30,12 +30,6 @@ public:
     int64_t token() const noexcept { return gocore_etcd_leadership_token(handle_.get()); }
     /// Whether this leadership is held. This is a wait-free read. Once false, it stays false.
     bool is_leader() const noexcept { return gocore_etcd_leadership_is_leader(handle_.get()); }
-    /// Why the leadership was lost. `none` while it is held, and after it was given back.
-    LossReason loss_reason() const noexcept
-    {
-        return static_cast<LossReason>(gocore_etcd_leadership_loss_reason(handle_.get()));
-    }
-    const gocore_etcd_leadership *get() const noexcept { return handle_.get(); }
 
     /// What the leader proclaimed last; before that, the identity it campaigned with. Empty on an error.
     std::string identity(Error &error) const noexcept
@@ -53,13 +47,6 @@ public:
         const char *text = detail::text(identity, "invalid argument: identity: must not contain NUL", error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
-    }
-    /// Waits until the leadership is no longer held. False if it still is after `timeout` (zero: no limit), and on an
-    /// error.
-    bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
-    {
-        return gocore_etcd_leadership_wait_lost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel),
-                                                detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// Gives the leadership back. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept
@@ -83,14 +70,6 @@ public:
             gocore_etcd_leadership_put(handle_.get(), given..., detail::Slot(error));
         });
     }
-    /// Runs `handler()` once when the leadership is lost, but not when it is given back. Empty on an error.
-    template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) const noexcept
-    {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_leadership_on_lost(handle_.get(), detail::UserData<Handler>::call, given...,
-                                           detail::Slot(error));
-        });
-    }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
     /// leadership has ended. Empty if nobody leads, and on an error.
     std::optional<Leader> leader(Timeout timeout, Error &error) const noexcept
@@ -107,6 +86,15 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    bool proclaim(const std::string &identity, Error &error) const noexcept { return proclaim(identity, {}, error); }
+    bool resign(Error &error) const noexcept { return resign({}, error); }
+    int64_t put(std::string_view key, std::string_view value, Error &error) const noexcept
+    {
+        return put(key, value, {}, error);
+    }
+    std::optional<Leader> leader(Error &error) const noexcept { return leader({}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::string identity() const
     {
@@ -115,10 +103,6 @@ public:
     void proclaim(const std::string &identity, Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return proclaim(identity, timeout, error); });
-    }
-    bool wait_lost(Timeout timeout = {}, const CancelToken *cancel = nullptr) const
-    {
-        return detail::thrown([&](Error &error) { return wait_lost(timeout, cancel, error); });
     }
     void resign(Timeout timeout = {}) const
     {
@@ -132,10 +116,6 @@ public:
     {
         return detail::thrown([&](Error &error) { return put(key, value, options, error); });
     }
-    template <typename Handler> Subscription on_lost(Handler &&handler) const
-    {
-        return detail::thrown([&](Error &error) { return on_lost(std::forward<Handler>(handler), error); });
-    }
     std::optional<Leader> leader(Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return leader(timeout, error); });
@@ -148,7 +128,6 @@ public:
 
 private:
     friend class detail::BorrowedLeadership;
-    detail::Handle<gocore_etcd_leadership, gocore_etcd_leadership_free> handle_;
 };
 
 GOCORE_ETCD_END

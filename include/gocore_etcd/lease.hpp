@@ -2,10 +2,8 @@
 #ifndef GOCORE_ETCD_LEASE_HPP
 #define GOCORE_ETCD_LEASE_HPP
 
-#include "cancel.hpp"
 #include "leases.hpp"
-#include "loss.hpp"
-#include "subscription.hpp"
+#include "losable.hpp"
 
 #include <optional>
 
@@ -13,74 +11,48 @@
 GOCORE_ETCD_BEGIN
 
 /// A lease that is kept alive. The destructor releases it in the background, which deletes its keys.
-class [[nodiscard]] Lease {
+class [[nodiscard]] Lease
+    : public Losable<gocore_etcd_lease, gocore_etcd_lease_loss_reason, gocore_etcd_lease_wait_lost,
+                     gocore_etcd_lease_on_lost, gocore_etcd_lease_free> {
 public:
     Lease() noexcept = default;
     /// Takes ownership of a handle of the C interface.
-    explicit Lease(gocore_etcd_lease *handle) noexcept : handle_(handle) {}
+    explicit Lease(gocore_etcd_lease *handle) noexcept : Losable(handle) {}
 
     /// The lease's id in etcd, for PutOptions::lease and Op::put.
     int64_t id() const noexcept { return gocore_etcd_lease_id(handle_.get()); }
     /// Whether the lease is alive. This is a wait-free read. Once false, it stays false, and the keys are deleted soon.
     bool is_alive() const noexcept { return gocore_etcd_lease_is_alive(handle_.get()); }
-    /// Why the lease was lost. `none` while it is alive, and after it was released.
-    LossReason loss_reason() const noexcept
-    {
-        return static_cast<LossReason>(gocore_etcd_lease_loss_reason(handle_.get()));
-    }
-    const gocore_etcd_lease *get() const noexcept { return handle_.get(); }
 
-    /// Waits until the lease is no longer alive. False if it still is after `timeout` (zero: no limit), and on an
-    /// error.
-    bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) noexcept
-    {
-        return gocore_etcd_lease_wait_lost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel),
-                                           detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
-    }
     /// Revokes the lease, which deletes its keys. False on an error.
-    bool release(Timeout timeout, Error &error) noexcept
+    bool release(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_lease_release(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As release, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
-    template <typename Handler> bool release_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool release_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lease_release_async(handle_.get(), timeout.for_request(), callback...,
                                                    detail::Slot(error));
         });
     }
-    /// Runs `handler()` once when the lease is lost, but not when it is released. Empty on an error.
-    template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) noexcept
-    {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_lease_on_lost(handle_.get(), detail::UserData<Handler>::call, given..., detail::Slot(error));
-        });
-    }
+
+    // The same calls with default arguments.
+    bool release(Error &error) const noexcept { return release({}, error); }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    bool wait_lost(Timeout timeout = {}, const CancelToken *cancel = nullptr)
-    {
-        return detail::thrown([&](Error &error) { return wait_lost(timeout, cancel, error); });
-    }
-    void release(Timeout timeout = {})
+    void release(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return release(timeout, error); });
     }
-    template <typename Handler> void release_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void release_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return release_async(timeout, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription on_lost(Handler &&handler)
-    {
-        return detail::thrown([&](Error &error) { return on_lost(std::forward<Handler>(handler), error); });
-    }
 #endif
-
-private:
-    detail::Handle<gocore_etcd_lease, gocore_etcd_lease_free> handle_;
 };
 
 /// The functions of Client for leases. `ttl`: how long the lease and its keys remain after this process has died or
@@ -89,7 +61,7 @@ private:
 template <typename Client> class WithLeases {
 public:
     /// Grants a lease and keeps it alive until it is released. Empty on an error.
-    [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Timeout timeout, Error &error) noexcept
+    [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_lease *lease = nullptr;
         gocore_etcd_lease_grant(client(), ttl.count(), timeout.for_request(), &lease, detail::Slot(error));
@@ -98,7 +70,7 @@ public:
     /// As lease, without blocking. `handler(std::optional<Lease>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed<Lease, gocore_etcd_lease>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -109,21 +81,27 @@ public:
 
     /// Access to leases by their id, which this process does not renew automatically. The client must outlive the
     /// result.
-    Leases leases() noexcept { return Leases(client()); }
+    Leases leases() const noexcept { return Leases(client()); }
+
+    // The same calls with default arguments.
+    [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Error &error) const noexcept
+    {
+        return lease(ttl, {}, error);
+    }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Lease lease(Milliseconds ttl, Timeout timeout = {})
+    Lease lease(Milliseconds ttl, Timeout timeout = {}) const
     {
         return *detail::thrown([&](Error &error) { return lease(ttl, timeout, error); });
     }
-    template <typename Handler> void lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler)
+    template <typename Handler> void lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return lease_async(ttl, timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 
 private:
-    gocore_etcd_client *client() noexcept { return static_cast<Client *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

@@ -60,14 +60,14 @@ public:
     /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a renewal.
     /// Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then
     /// applies. There is no default.
-    int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) noexcept
+    int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;
         gocore_etcd_leases_grant(client_, ttl.count(), timeout.for_request(), &id, detail::Slot(error));
         return id;
     }
     template <typename Handler>
-    bool grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_grant_async(client_, ttl.count(), timeout.for_request(), callback...,
@@ -76,13 +76,14 @@ public:
     }
     /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease does
     /// not exist (any more).
-    Milliseconds renew(int64_t id, Timeout timeout, Error &error) noexcept
+    Milliseconds renew(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         int64_t ttl = 0;
         gocore_etcd_leases_renew(client_, id, timeout.for_request(), &ttl, detail::Slot(error));
         return Milliseconds(ttl);
     }
-    template <typename Handler> bool renew_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler>
+    bool renew_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_leases_callback callback = [](void *data, gocore_etcd_status, int64_t ttl,
@@ -95,7 +96,7 @@ public:
     }
     /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and on
     /// an error.
-    std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Timeout timeout, Error &error) noexcept
+    std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
         return detail::contained(error, [&] {
@@ -106,7 +107,7 @@ public:
         });
     }
     template <typename Handler>
-    bool time_to_live_async(int64_t id, bool keys, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool time_to_live_async(int64_t id, bool keys, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
         const auto start = [&](auto... callback) {
@@ -117,51 +118,65 @@ public:
                                  detail::copied_lease>(std::forward<Handler>(handler), error, start);
     }
     /// Revokes a lease, which deletes its keys. False on an error. It is no error if the lease does not exist (any more).
-    bool revoke(int64_t id, Timeout timeout, Error &error) noexcept
+    bool revoke(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leases_revoke(client_, id, timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// The handler is `handler(Error)`.
-    template <typename Handler> bool revoke_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler>
+    bool revoke_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_revoke_async(client_, id, timeout.for_request(), callback..., detail::Slot(error));
         });
     }
 
+    // The same calls with default arguments.
+    int64_t grant(Milliseconds ttl, Error &error) const noexcept { return grant(ttl, {}, error); }
+    Milliseconds renew(int64_t id, Error &error) const noexcept { return renew(id, {}, error); }
+    std::optional<LeaseInfo> time_to_live(int64_t id, Error &error) const noexcept
+    {
+        return time_to_live(id, false, {}, error);
+    }
+    std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Error &error) const noexcept
+    {
+        return time_to_live(id, keys, {}, error);
+    }
+    bool revoke(int64_t id, Error &error) const noexcept { return revoke(id, {}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    int64_t grant(Milliseconds ttl, Timeout timeout = {})
+    int64_t grant(Milliseconds ttl, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return grant(ttl, timeout, error); });
     }
-    template <typename Handler> void grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler)
+    template <typename Handler> void grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return grant_async(ttl, timeout, std::forward<Handler>(handler), error); });
     }
-    Milliseconds renew(int64_t id, Timeout timeout = {})
+    Milliseconds renew(int64_t id, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return renew(id, timeout, error); });
     }
-    template <typename Handler> void renew_async(int64_t id, Timeout timeout, Handler &&handler)
+    template <typename Handler> void renew_async(int64_t id, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return renew_async(id, timeout, std::forward<Handler>(handler), error); });
     }
-    std::optional<LeaseInfo> time_to_live(int64_t id, bool keys = false, Timeout timeout = {})
+    std::optional<LeaseInfo> time_to_live(int64_t id, bool keys = false, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return time_to_live(id, keys, timeout, error); });
     }
-    template <typename Handler> void time_to_live_async(int64_t id, bool keys, Timeout timeout, Handler &&handler)
+    template <typename Handler> void time_to_live_async(int64_t id, bool keys, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return time_to_live_async(id, keys, timeout, std::forward<Handler>(handler), error);
         });
     }
-    void revoke(int64_t id, Timeout timeout = {})
+    void revoke(int64_t id, Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return revoke(id, timeout, error); });
     }
-    template <typename Handler> void revoke_async(int64_t id, Timeout timeout, Handler &&handler)
+    template <typename Handler> void revoke_async(int64_t id, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return revoke_async(id, timeout, std::forward<Handler>(handler), error); });
     }

@@ -3,10 +3,8 @@
 #ifndef GOCORE_ETCD_LOCK_HPP
 #define GOCORE_ETCD_LOCK_HPP
 
-#include "cancel.hpp"
-#include "loss.hpp"
+#include "losable.hpp"
 #include "put.hpp"
-#include "subscription.hpp"
 
 #include <optional>
 
@@ -23,11 +21,13 @@ struct LockOptions {
 };
 
 /// A held lock. The destructor releases it in the background.
-class [[nodiscard]] Lock {
+class [[nodiscard]] Lock
+    : public Losable<gocore_etcd_lock, gocore_etcd_lock_loss_reason, gocore_etcd_lock_wait_lost,
+                     gocore_etcd_lock_on_lost, gocore_etcd_lock_free> {
 public:
     Lock() noexcept = default;
     /// Takes ownership of a handle of the C interface.
-    explicit Lock(gocore_etcd_lock *handle) noexcept : handle_(handle) {}
+    explicit Lock(gocore_etcd_lock *handle) noexcept : Losable(handle) {}
 
     /// The full key in etcd, for Kv; lives as long as the lock. Client::lock takes the key below the prefix.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_lock_key(handle_.get())); }
@@ -36,28 +36,16 @@ public:
     int64_t token() const noexcept { return gocore_etcd_lock_token(handle_.get()); }
     /// Whether the lock is held. This is a wait-free read. Once false, it stays false.
     bool is_held() const noexcept { return gocore_etcd_lock_is_held(handle_.get()); }
-    /// Why the lock was lost. `none` while it is held, and after it was released.
-    LossReason loss_reason() const noexcept
-    {
-        return static_cast<LossReason>(gocore_etcd_lock_loss_reason(handle_.get()));
-    }
-    const gocore_etcd_lock *get() const noexcept { return handle_.get(); }
 
-    /// Waits until the lock is no longer held. False if it still is after `timeout` (zero: no limit), and on an error.
-    bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) noexcept
-    {
-        return gocore_etcd_lock_wait_lost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel),
-                                          detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
-    }
     /// Releases the lock. False on an error.
-    bool unlock(Timeout timeout, Error &error) noexcept
+    bool unlock(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_lock_unlock(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As unlock, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
-    template <typename Handler> bool unlock_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool unlock_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_unlock_async(handle_.get(), timeout.for_request(), callback...,
@@ -65,44 +53,33 @@ public:
         });
     }
     /// Writes a key if the lock is still held when etcd applies the write. Returns the revision.
-    int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) noexcept
+    int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
                            [&](auto... given) { gocore_etcd_lock_put(handle_.get(), given..., detail::Slot(error)); });
     }
-    /// Runs `handler()` once when the lock is lost, but not when it is released. Empty on an error.
-    template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) noexcept
+
+    // The same calls with default arguments.
+    bool unlock(Error &error) const noexcept { return unlock({}, error); }
+    int64_t put(std::string_view key, std::string_view value, Error &error) const noexcept
     {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_lock_on_lost(handle_.get(), detail::UserData<Handler>::call, given..., detail::Slot(error));
-        });
+        return put(key, value, {}, error);
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    bool wait_lost(Timeout timeout = {}, const CancelToken *cancel = nullptr)
-    {
-        return detail::thrown([&](Error &error) { return wait_lost(timeout, cancel, error); });
-    }
-    void unlock(Timeout timeout = {})
+    void unlock(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return unlock(timeout, error); });
     }
-    template <typename Handler> void unlock_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void unlock_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return unlock_async(timeout, std::forward<Handler>(handler), error); });
     }
-    int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {})
+    int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return put(key, value, options, error); });
     }
-    template <typename Handler> Subscription on_lost(Handler &&handler)
-    {
-        return detail::thrown([&](Error &error) { return on_lost(std::forward<Handler>(handler), error); });
-    }
 #endif
-
-private:
-    detail::Handle<gocore_etcd_lock, gocore_etcd_lock_free> handle_;
 };
 
 namespace detail {
@@ -127,7 +104,8 @@ inline const char *lock_name(const std::string &key, Error &error) noexcept
 template <typename Client> class WithLocks {
 public:
     /// Waits for a lock and acquires it. Empty on an error.
-    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const LockOptions &options, Error &error) noexcept
+    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const LockOptions &options,
+                                           Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
         const char *name = detail::lock_name(key, error);
@@ -140,7 +118,7 @@ public:
     }
     /// Acquires a lock if nobody holds it or waits for it. Empty if somebody does, and on an error.
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
-                                               Error &error) noexcept
+                                               Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
         const char *name = detail::lock_name(key, error);
@@ -153,7 +131,7 @@ public:
     /// As lock, without blocking. `handler(std::optional<Lock>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool lock_async(const std::string &key, const LockOptions &options, Handler &&handler, Error &error) noexcept
+    bool lock_async(const std::string &key, const LockOptions &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
         const char *name = detail::lock_name(key, error);
@@ -165,23 +143,34 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    [[nodiscard]] std::optional<Lock> lock(const std::string &key, Error &error) const noexcept
+    {
+        return lock(key, {}, error);
+    }
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, Error &error) const noexcept
+    {
+        return try_lock(key, {}, error);
+    }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Lock lock(const std::string &key, const LockOptions &options = {})
+    Lock lock(const std::string &key, const LockOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return lock(key, options, error); });
     }
-    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options = {})
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return try_lock(key, options, error); });
     }
-    template <typename Handler> void lock_async(const std::string &key, const LockOptions &options, Handler &&handler)
+    template <typename Handler>
+    void lock_async(const std::string &key, const LockOptions &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return lock_async(key, options, std::forward<Handler>(handler), error); });
     }
 #endif
 
 private:
-    gocore_etcd_client *client() noexcept { return static_cast<Client *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

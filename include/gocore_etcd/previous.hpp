@@ -38,7 +38,7 @@ template <typename Kv> class WithPrevious {
 public:
     /// Writes a key and returns its previous value, as one atomic operation.
     PutResult put_with_prev(std::string_view key, std::string_view value, const PutOptions &options,
-                            Error &error) noexcept
+                            Error &error) const noexcept
     {
         gocore_etcd_kv_entry *prev = nullptr;
         const int64_t revision = detail::put(key, value, options, [&](auto... given) {
@@ -50,7 +50,7 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler>
     bool put_with_prev_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
-                             Error &error) noexcept
+                             Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_put_options given = detail::plain(options);
@@ -68,7 +68,7 @@ public:
     }
     /// Deletes a key or a range, and returns the deleted keys with their last values. The revision of the result is that
     /// of the deletion.
-    Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) noexcept
+    Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         gocore_etcd_kv_listing *deleted = nullptr;
@@ -80,7 +80,7 @@ public:
     }
     /// As remove_with_prev, without blocking; see put_with_prev_async. The handler is `handler(Listing, Error)`.
     template <typename Handler>
-    bool remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
         const auto start = [&](auto... callback) {
@@ -91,23 +91,35 @@ public:
             std::forward<Handler>(handler), error, start);
     }
 
+    // The same calls with default arguments.
+    PutResult put_with_prev(std::string_view key, std::string_view value, Error &error) const noexcept
+    {
+        return put_with_prev(key, value, {}, error);
+    }
+    Listing remove_with_prev(const Range &range, Error &error) const noexcept
+    {
+        return remove_with_prev(range, {}, error);
+    }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    PutResult put_with_prev(std::string_view key, std::string_view value, const PutOptions &options = {})
+    PutResult put_with_prev(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
         return detail::thrown([&](Error &error) { return put_with_prev(key, value, options, error); });
     }
     template <typename Handler>
-    void put_with_prev_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler)
+    void put_with_prev_async(std::string_view key, std::string_view value, const PutOptions &options,
+                             Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return put_with_prev_async(key, value, options, std::forward<Handler>(handler), error);
         });
     }
-    Listing remove_with_prev(const Range &range, Timeout timeout = {})
+    Listing remove_with_prev(const Range &range, Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return remove_with_prev(range, timeout, error); });
     }
-    template <typename Handler> void remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler)
+    template <typename Handler>
+    void remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
         detail::thrown(
             [&](Error &error) { return remove_with_prev_async(range, timeout, std::forward<Handler>(handler), error); });

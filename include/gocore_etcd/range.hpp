@@ -39,6 +39,9 @@ constexpr int64_t plain_revision(int64_t revision) noexcept
     return is_serializable(revision) ? revision - any_member : revision;
 }
 
+/// The length of the prefix that Range::prefix_len stands for.
+constexpr int32_t length_of(int32_t prefix_len) noexcept { return prefix_len < -1 ? -2 - prefix_len : prefix_len; }
+
 } // namespace detail
 
 /// Selects keys, and how they are read. Text converts to the range of this one key. A large range is read in pages:
@@ -56,9 +59,9 @@ struct Range {
     uint32_t limit = 0;
     Content content = Content::all;
     Order order = Order::key;
-    /// For a prefix: its length, which the constructors set. If `key` is then set to the last key of a page and a NUL
-    /// character, the range continues after that key. (It takes the place of padding, so that the size is as in version
-    /// 0.1.0.)
+    /// For a prefix: its length, which the constructors set. If a range with a `limit` then gets the last key of a page
+    /// and a NUL character as its `key`, it continues after that key. Without a limit, `key` is the prefix, whatever it
+    /// ends with. `next_page` stores -2 - length. (It takes the place of padding, so that the size is as in version 0.1.0.)
     int32_t prefix_len = -1;
     /// Reads the state at this revision; zero is the current one. Set it before calling `serializable`.
     int64_t revision = 0;
@@ -115,7 +118,8 @@ struct Range {
                 next.scope = Scope::between;
                 next.end = last;
             } else {
-                next.prefix_len = is_continued() ? prefix_len : static_cast<int32_t>(key.size());
+                const int32_t len = is_continued() ? detail::length_of(prefix_len) : static_cast<int32_t>(key.size());
+                next.prefix_len = -2 - len;
                 next.key = last + '\0';
             }
             if (detail::plain_revision(revision) == 0)
@@ -126,8 +130,9 @@ struct Range {
     /// Whether `key` is where to continue in a prefix, and not the prefix itself.
     bool is_continued() const noexcept
     {
-        const auto len = static_cast<size_t>(prefix_len);
-        return scope == Scope::prefix && prefix_len >= 0 && key.size() > len && key.back() == '\0';
+        const bool is_page = prefix_len < -1 || (prefix_len >= 0 && limit != 0);
+        const auto len = static_cast<size_t>(detail::length_of(prefix_len));
+        return scope == Scope::prefix && is_page && key.size() > len && key.back() == '\0';
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
@@ -153,7 +158,7 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_range_options plain(const Range &range) n
     plain.revision = plain_revision(range.revision);
     plain.serializable = is_serializable(range.revision) ? 1 : 0;
     if (range.is_continued())
-        plain.prefix_len = range.prefix_len == 0 ? -1 : range.prefix_len;
+        plain.prefix_len = length_of(range.prefix_len) == 0 ? -1 : length_of(range.prefix_len);
     plain.max_create_revision = range.max_create_revision;
     return plain;
 }

@@ -78,13 +78,13 @@ public:
     {
         return detail::contained(error, [&] {
             const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> instance(
-                gocore_etcd_registration_info(handle_.get()));
+                detail::or_error(gocore_etcd_registration_info(handle_.get()), handle_.get(), error));
             return detail::descriptor_of(instance.get());
         });
     }
     /// Changes the address or metadata of the instance. False on an error. After DEADLINE_EXCEEDED the change is kept
     /// and written as soon as etcd answers.
-    bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) noexcept
+    bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             const detail::PlainUpdate plain(change, error);
@@ -95,7 +95,7 @@ public:
     /// As update, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
     template <typename Handler>
-    bool update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler, Error &error) noexcept
+    bool update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             const detail::PlainUpdate plain(change, error);
@@ -109,13 +109,13 @@ public:
     /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or while
     /// the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as etcd
     /// answers.
-    bool pause(Timeout timeout, Error &error) noexcept
+    bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As pause, without blocking; see update_async.
-    template <typename Handler> bool pause_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool pause_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_pause_async(handle_.get(), timeout.for_request(), callback...,
@@ -123,13 +123,13 @@ public:
         });
     }
     /// Ends the effect of pause. False on an error: CONFLICT if another process has registered the id meanwhile.
-    bool resume(Timeout timeout, Error &error) noexcept
+    bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_resume(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As resume, without blocking; see update_async.
-    template <typename Handler> bool resume_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool resume_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_resume_async(handle_.get(), timeout.for_request(), callback...,
@@ -137,13 +137,13 @@ public:
         });
     }
     /// Removes the instance from etcd. False on an error. A later call returns the result of the first.
-    bool deregister(Timeout timeout, Error &error) noexcept
+    bool deregister(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As deregister, without blocking; see update_async.
-    template <typename Handler> bool deregister_async(Timeout timeout, Handler &&handler, Error &error) noexcept
+    template <typename Handler> bool deregister_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_deregister_async(handle_.get(), timeout.for_request(), callback...,
@@ -152,7 +152,7 @@ public:
     }
     /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the instance is
     /// deregistered. Empty on an error.
-    template <typename Handler> Subscription on_state(Handler &&handler, Error &error) noexcept
+    template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_registration_state_callback callback = [](void *data, int32_t state) {
@@ -163,45 +163,52 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    bool update(const DescriptorUpdate &change, Error &error) const noexcept { return update(change, {}, error); }
+    bool pause(Error &error) const noexcept { return pause({}, error); }
+    bool resume(Error &error) const noexcept { return resume({}, error); }
+    bool deregister(Error &error) const noexcept { return deregister({}, error); }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Descriptor info() const
     {
         return detail::thrown([&](Error &error) { return info(error); });
     }
-    void update(const DescriptorUpdate &change, Timeout timeout = {})
+    void update(const DescriptorUpdate &change, Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return update(change, timeout, error); });
     }
-    template <typename Handler> void update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler)
+    template <typename Handler>
+    void update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler) const
     {
         detail::thrown(
             [&](Error &error) { return update_async(change, timeout, std::forward<Handler>(handler), error); });
     }
-    void pause(Timeout timeout = {})
+    void pause(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return pause(timeout, error); });
     }
-    template <typename Handler> void pause_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void pause_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return pause_async(timeout, std::forward<Handler>(handler), error); });
     }
-    void resume(Timeout timeout = {})
+    void resume(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return resume(timeout, error); });
     }
-    template <typename Handler> void resume_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void resume_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return resume_async(timeout, std::forward<Handler>(handler), error); });
     }
-    void deregister(Timeout timeout = {})
+    void deregister(Timeout timeout = {}) const
     {
         detail::thrown([&](Error &error) { return deregister(timeout, error); });
     }
-    template <typename Handler> void deregister_async(Timeout timeout, Handler &&handler)
+    template <typename Handler> void deregister_async(Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return deregister_async(timeout, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription on_state(Handler &&handler)
+    template <typename Handler> Subscription on_state(Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return on_state(std::forward<Handler>(handler), error); });
     }

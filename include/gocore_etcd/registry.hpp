@@ -37,7 +37,8 @@ template <typename Client> class WithRegistry {
 public:
     /// Registers an instance and keeps it registered until Registration::deregister. Empty on an error.
     [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
-                                                               const RegisterOptions &options, Error &error) noexcept
+                                                               const RegisterOptions &options,
+                                                               Error &error) const noexcept
     {
         const gocore_etcd_register_options given = detail::plain(options);
         return detail::contained(error, [&] {
@@ -53,7 +54,7 @@ public:
     /// result, possibly before this returns. False on an error; then the handler never runs.
     template <typename Handler>
     bool register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler,
-                                Error &error) noexcept
+                                Error &error) const noexcept
     {
         const gocore_etcd_register_options given = detail::plain(options);
         return detail::contained(error, [&] {
@@ -67,13 +68,20 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
+                                                               Error &error) const noexcept
+    {
+        return register_service(descriptor, {}, error);
+    }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Registration register_service(const Descriptor &descriptor, const RegisterOptions &options = {})
+    Registration register_service(const Descriptor &descriptor, const RegisterOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return register_service(descriptor, options, error); });
     }
     template <typename Handler>
-    void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler)
+    void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return register_service_async(descriptor, options, std::forward<Handler>(handler), error);
@@ -82,7 +90,7 @@ public:
 #endif
 
 private:
-    gocore_etcd_client *client() noexcept { return static_cast<Client *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

@@ -91,7 +91,7 @@ public:
     {
         return detail::contained(error, [&] {
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> listing(
-                gocore_etcd_service_view_instances(handle_.get()));
+                detail::or_error(gocore_etcd_service_view_instances(handle_.get()), handle_.get(), error));
             return detail::descriptors_of(listing.get());
         });
     }
@@ -99,7 +99,12 @@ public:
     /// error.
     std::optional<Descriptor> pick(Error &error) const noexcept
     {
-        return detail::contained(error, [&] { return taken(gocore_etcd_service_view_pick(handle_.get())); });
+        return detail::contained(error, [&] {
+            gocore_etcd_instance *instance = nullptr;
+            if (handle_)
+                gocore_etcd_service_view_pick_with(handle_.get(), nullptr, &instance, detail::Slot(error));
+            return taken(instance);
+        });
     }
     /// As pick, with options. Empty if no instance is accepted, and on an error. It looks at every instance.
     std::optional<Descriptor> pick_with(const PickOptions &options, Error &error) const noexcept
@@ -150,6 +155,17 @@ public:
         });
     }
 
+    // The same calls with default arguments.
+    bool wait_synced(Error &error) const noexcept { return wait_synced(0, {}, nullptr, error); }
+    bool wait_synced(size_t min_instances, Error &error) const noexcept
+    {
+        return wait_synced(min_instances, {}, nullptr, error);
+    }
+    bool wait_synced(size_t min_instances, Timeout timeout, Error &error) const noexcept
+    {
+        return wait_synced(min_instances, timeout, nullptr, error);
+    }
+
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::vector<Descriptor> instances() const
     {
@@ -180,13 +196,14 @@ private:
         const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(instance);
         return owned ? std::optional<Descriptor>(detail::descriptor_of(instance)) : std::nullopt;
     }
-    /// An instance whose texts contain NUL, or for which there is no memory, is not reported.
+    /// An instance whose name, id or address contains NUL, or for which there is no memory, is not reported.
     void report(const Descriptor &instance,
                 void (*tell)(const gocore_etcd_service_view *, const gocore_etcd_instance *)) const noexcept
     {
         Error error;
         detail::contained(error, [&] {
-            const detail::PlainDescriptor plain(instance, error);
+            const Descriptor without_metadata{instance.name, instance.id, instance.address};
+            const detail::PlainDescriptor plain(without_metadata, error);
             gocore_etcd_instance *made = nullptr;
             if (!error)
                 gocore_etcd_instance_new(plain.get(), &made, nullptr);

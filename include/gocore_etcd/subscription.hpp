@@ -31,7 +31,7 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit Subscription(gocore_etcd_subscription *handle) noexcept : handle_(handle) {}
     /// Cancels the subscription: no handler begins any more, and one that is running may finish. Never waits.
-    void cancel() noexcept { gocore_etcd_subscription_cancel(handle_.get()); }
+    void cancel() const noexcept { gocore_etcd_subscription_cancel(handle_.get()); }
     /// Cancels the subscription whose handler calls this, even if the object that keeps it was not assigned yet. False
     /// outside of the handlers of subscriptions.
     static bool cancel_current() noexcept { return gocore_etcd_subscription_cancel_current(); }
@@ -73,6 +73,29 @@ template <typename Call> void guarded(Call &&call, [[maybe_unused]] ErrorSink si
     }
 #else
     call();
+#endif
+}
+
+/// Runs a function of the program that returns an Error. An exception becomes an error with `status`, whose message
+/// begins with `name`.
+template <typename Call>
+Error caught([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]] const char *name, Call &&call) noexcept
+{
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    Error error = out_of_memory(false);
+    const auto describe = [&](const char *what) {
+        attempt([&] { error = Error(status, std::string(name) + " threw: " + what); });
+    };
+    try {
+        return call();
+    } catch (const std::exception &exception) {
+        describe(exception.what());
+    } catch (...) {
+        describe("an exception that is not a std::exception");
+    }
+    return error;
+#else
+    return call();
 #endif
 }
 

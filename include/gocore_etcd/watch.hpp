@@ -23,17 +23,16 @@ struct WatchOptions {
 template <typename Kv> class WithWatches {
 public:
     /// Watches a range: `handler(const WatchUpdate &)` receives a snapshot of its keys first, and then every change, in
-    /// order and each one once, until the subscription ends. Only the keys of the range are used; its other settings
-    /// are for reading. If changes can no longer be read, after a compaction or because the handler is too slow, a new
-    /// snapshot follows. The watch keeps alive what it needs of the client. Client::close ends it, and no handler
-    /// begins after that. Empty on an error.
-    template <typename Handler> Subscription watch(const Range &range, Handler &&handler, Error &error) noexcept
+    /// order and each one once, until the subscription ends. A range with settings for reading, such as a limit, is
+    /// refused. If changes can no longer be read, after a compaction or because the handler is too slow, a new snapshot
+    /// follows. Closing or destroying the client ends the watch, and no handler begins after that. Empty on an error.
+    template <typename Handler> Subscription watch(const Range &range, Handler &&handler, Error &error) const noexcept
     {
         return watch(range, WatchOptions(), std::forward<Handler>(handler), error);
     }
     /// As above, but from a given revision on, or with the previous value of each change.
     template <typename Handler>
-    Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler, Error &error) noexcept
+    Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         gocore_etcd_range_options options = detail::plain(range);
@@ -44,17 +43,17 @@ public:
             detail::guarded([&] { Data::of(data)(kept); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_kv_watch(static_cast<Kv *>(this)->get(), range.key.data(), range.key.size(), &options, callback,
-                                 given..., detail::Slot(error));
+            gocore_etcd_kv_watch(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
+                                 callback, given..., detail::Slot(error));
         });
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    template <typename Handler> Subscription watch(const Range &range, Handler &&handler)
+    template <typename Handler> Subscription watch(const Range &range, Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return watch(range, std::forward<Handler>(handler), error); });
     }
-    template <typename Handler> Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler)
+    template <typename Handler> Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return watch(range, how, std::forward<Handler>(handler), error); });
     }

@@ -200,8 +200,8 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 const NOT_YET: [&str; 0] = [];
 
 /// C functions that need no C++ form: the version is a macro, and C++ returns copies, with the metadata in a map, and
-/// ranges that have the next page.
-const WITHOUT: [&str; 8] = [
+/// ranges that have the next page. It picks with the function that reports errors.
+const WITHOUT: &[&str] = &[
     "gocore_etcd_abi_version",
     "gocore_etcd_instance_clone",
     "gocore_etcd_instance_metadata",
@@ -210,6 +210,7 @@ const WITHOUT: [&str; 8] = [
     "gocore_etcd_kv_next_page_async",
     "gocore_etcd_service_event_clone",
     "gocore_etcd_service_event_free",
+    "gocore_etcd_service_view_pick",
 ];
 
 #[test]

@@ -4,20 +4,24 @@ use std::collections::BTreeSet;
 
 use super::{files, place, read};
 
-/// `Class::function`, and the free functions. The client's bases are counted as the client.
+/// `Class::function`, and the free functions. Base classes are counted as the classes that inherit from them.
 pub(crate) fn functions() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for file in files(&place("include/gocore_etcd"), "hpp") {
         found.extend(in_text(&read(&file)));
     }
-    found
+    let inherited = |function: String| match function.strip_prefix("Losable::") {
+        Some(name) => ["Lock", "Leadership", "Lease"].map(|class| format!("{class}::{name}")).to_vec(),
+        None => vec![function],
+    };
+    found.into_iter().flat_map(inherited).collect()
 }
 
 fn in_text(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let (mut class, mut public, mut inner) = (None, false, false);
     // Attributes are not part of a name.
-    for line in text.replace("[[nodiscard]] ", "").lines() {
+    for line in text.replace("[[nodiscard]] ", "").replace("\n    : public ", " : public ").lines() {
         match line.trim_end() {
             "namespace detail {" => inner = true,
             "} // namespace detail" => inner = false,
@@ -48,8 +52,9 @@ fn class_of(line: &str) -> Option<(String, bool)> {
     let head = line.strip_suffix(['{', ','])?;
     let (template, rest) = head.split_once("class ").map_or((None, None), |(before, rest)| (Some(before), Some(rest)));
     if let (Some(template), Some(rest)) = (template, rest) {
-        let heir = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> ").to_owned());
-        let is_class = template.is_empty() || heir.is_some();
+        let parameters = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> "));
+        let is_class = template.is_empty() || parameters.is_some();
+        let heir = parameters.filter(|parameters| !parameters.contains(',')).map(str::to_owned);
         let own = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
         return is_class.then(|| (heir.unwrap_or(own), false));
     }
