@@ -13,9 +13,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+pub use gocore_etcd_release::paths::target;
+pub(crate) use gocore_etcd_release::paths::{lock, workspace};
 use machine::Machine;
-pub use store::target;
-pub(crate) use store::{lock, workspace};
 pub use version::Version;
 
 /// The environment variable with the path of the etcd to use. If it is set, no other is considered.

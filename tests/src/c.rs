@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::binary::workspace;
-use crate::cargo::said;
+use crate::cargo::output_of;
 use crate::made::made;
 use crate::skip;
 
@@ -27,7 +27,7 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 /// # Errors
 /// The output of the compiler.
 pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<(), String> {
-    let version = said(Command::new(compiler.get_program()).arg("--version"))?;
+    let version = output_of(Command::new(compiler.get_program()).arg("--version"))?;
     compiler.arg("-o").arg(product);
     let mut all: Vec<_> = sources.iter().map(|source| source.to_path_buf()).collect();
     all.push(workspace().join("include"));
@@ -38,7 +38,7 @@ pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Resu
         all.extend(files.filter(|file| file.extension().is_some_and(|ending| ending == "h" || ending == "hpp")));
     }
     all.sort_unstable();
-    made(product, &all, &format!("{compiler:?} {version}"), || said(&mut compiler).map(drop))
+    made(product, &all, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
 }
 
 /// Whether this compiler is installed.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::binary::target;
-use crate::cargo::said;
+use crate::cargo::output_of;
 use crate::made::made;
 
 /// Downloads a package and unpacks this file or directory of it (`./usr/bin/name`) into `to`.
@@ -14,12 +14,12 @@ pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<(), String>
     fs::create_dir_all(to).map_err(told)?;
     let downloaded = tempfile::tempdir_in(to).map_err(told)?;
     eprintln!("gocore_etcd: downloading the package {package}, once ...");
-    said(Command::new("apt-get").current_dir(downloaded.path()).args(["-qq", "download", package]))?;
+    output_of(Command::new("apt-get").current_dir(downloaded.path()).args(["-qq", "download", package]))?;
     let file = fs::read_dir(downloaded.path()).map_err(told)?.next();
     let file = file.ok_or_else(|| format!("apt-get has downloaded no {package}"))?.map_err(told)?.path();
     let contents = downloaded.path().join("contents.tar");
-    said(Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents))?;
-    said(Command::new("tar").arg("xf").arg(contents).arg("-C").arg(to).arg(only)).map(drop)
+    output_of(Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents))?;
+    output_of(Command::new("tar").arg("xf").arg(contents).arg("-C").arg(to).arg(only)).map(drop)
 }
 
 /// The directory with this file or directory of a package. It is downloaded once.

@@ -19,22 +19,17 @@
 //! - [`grpc_proxy`]: etcd's gRPC proxy
 //! - [`conformance`]: what every etcd answers, also the model of the simulation
 //! - [`metrics`]: a server's metrics: requests by method, proposals
-//! - [`library`]: builds the C library, [`program`]: the command line program; [`install`]: installs them as users do
-//! - [`platform`]: the platforms that packages are built for; [`dist`]: everything that a release consists of
-//! - [`licences`]: the licences of the libraries that a package contains
-//! - [`zig`]: builds for other Linux systems
 //! - [`debian`]: packages of Debian, unpacked for the tests
-//! - [`cargo`]: runs cargo from a program that cargo has started
-//! - [`python`]: builds and installs the Python package as users do
 //! - [`tls`]: valid and invalid certificates
 //! - [`process`]: agents in their own processes, which report JSON events
 //! - [`agents`]: the agent programs, one per language
 //! - [`go`]: builds the program for the Go package
-//! - [`made`](mod@made): keeps what is made from sources until one of them changes
 //! - [`c`]: compiles C and C++ programs with the headers and the built library
 //! - [`documents`]: the programs in the documents
 //! - [`story`]: helpers that many tests share; [`history`]: the actual history of an election in etcd
 //! - [`eventually`](mod@eventually), [`clock`], [`seed`], [`skip`], [`trace`]: small helpers
+//!
+//! The crate [`gocore_etcd_release`] builds the packages that the tests install.
 //!
 //! Every process that the harness starts ends with the test process, even if that is killed. When a test panics, the
 //! logs of its servers are printed.
@@ -42,30 +37,21 @@
 pub mod agents;
 pub mod binary;
 pub mod c;
-pub mod cargo;
 mod child;
 pub mod clock;
 pub mod cluster;
 pub mod conformance;
 pub mod debian;
-pub mod dist;
 pub mod documents;
 pub mod eventually;
 pub mod go;
 pub mod grpc_proxy;
 pub mod history;
 mod http;
-pub mod install;
-pub mod library;
-pub mod licences;
-pub mod made;
 pub mod metrics;
-pub mod platform;
 mod port;
 pub mod process;
-pub mod program;
 pub mod proxy;
-pub mod python;
 mod runtime;
 pub mod seed;
 pub mod server;
@@ -73,11 +59,11 @@ pub mod skip;
 pub mod story;
 pub mod tls;
 pub mod trace;
-pub mod zig;
 
 pub use binary::Etcd;
 pub use cluster::{Cluster, ClusterOptions};
 pub use eventually::eventually;
+pub use gocore_etcd_release::{cargo, made, python};
 pub use grpc_proxy::GrpcProxy;
 pub use metrics::Metrics;
 pub use process::Agent;

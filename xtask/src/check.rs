@@ -4,8 +4,8 @@ mod cycles;
 
 use std::process::Command;
 
-use gocore_etcd_tests::platform::add_target;
-use gocore_etcd_tests::zig::Zig;
+use gocore_etcd_release::platform::add_target;
+use gocore_etcd_release::zig::Zig;
 
 use crate::Outcome;
 use crate::header;

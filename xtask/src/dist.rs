@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use gocore_etcd_tests::binary::target;
-use gocore_etcd_tests::dist;
-use gocore_etcd_tests::platform::Platform;
+use gocore_etcd_release::paths::target;
+use gocore_etcd_release::dist;
+use gocore_etcd_release::platform::Platform;
 
 use crate::Outcome;
 

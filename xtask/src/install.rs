@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_tests::install::{self, Binutils};
-use gocore_etcd_tests::library;
+use gocore_etcd_release::install::{self, Binutils};
+use gocore_etcd_release::library;
 
 use crate::Outcome;
 

@@ -1,18 +1,13 @@
 //! Runs cargo and other tools.
 
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
-use gocore_etcd_tests::cargo::{self, as_from_a_shell, shown};
+use gocore_etcd_release::cargo::{self, as_from_a_shell, shown};
+pub(crate) use gocore_etcd_release::paths::workspace;
 
 use crate::Outcome;
-
-/// The root of the workspace, independent of the current directory.
-pub(crate) fn workspace() -> PathBuf {
-    let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
-    crate_dir.parent().expect("xtask lies in the workspace").to_owned()
-}
 
 /// The cargo that runs this program, in the workspace's root.
 pub(crate) fn cargo(args: &[&str]) -> Command {

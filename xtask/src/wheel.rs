@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use gocore_etcd_tests::platform::Platform;
-use gocore_etcd_tests::python::{self, Python};
+use gocore_etcd_release::platform::Platform;
+use gocore_etcd_release::python::{self, Python};
 
 use crate::Outcome;
 use crate::run::{show, workspace};

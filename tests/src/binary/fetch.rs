@@ -50,7 +50,7 @@ pub(super) fn build_with_go(machine: &Machine, go_mod: GoMod) -> Result<PathBuf,
         let go = machine.in_path("go").ok_or("there is no `go` on PATH")?;
         eprintln!("gocore_etcd: building etcd {} with Go, once (about a minute) ...", go_mod.version());
         let mut build = Command::new(go);
-        build.current_dir(store::workspace().join("tools/etcd"));
+        build.current_dir(super::workspace().join("tools/etcd"));
         // Without cgo no C compiler is needed. Without symbols linking is faster and the file is a third smaller.
         build.env("CGO_ENABLED", "0").env_remove("GOFLAGS");
         build.args(["build", "-trimpath", "-ldflags=-s -w", "-modfile", go_mod.name, "-o"]).arg(binary).arg(".");

@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use gocore_etcd_tests::c::made_by;
-use gocore_etcd_tests::install::{Binutils, STATIC_LIBS, install};
-use gocore_etcd_tests::library::Library;
-use gocore_etcd_tests::made::made;
+use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
+use gocore_etcd_release::library::Library;
+use gocore_etcd_release::made::made;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::story::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
 
 /// What is installed beside the libraries, and how.
-const PARTS: [&str; 7] = ["include", "examples/c", "examples/cpp", "ffi/install", "tests/src", "Cargo.lock", "LICENSE"];
+const PARTS: [&str; 7] = ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
 /// An installation that was staged in one directory and moved to another one, as a package is.
 struct Installed {

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_tests::platform::Platform;
+use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
-use gocore_etcd_tests::{dist, documents};
+use gocore_etcd_release::dist;
+use gocore_etcd_tests::documents;
 
 use crate::{User, files, release, succeeded, uses};
 

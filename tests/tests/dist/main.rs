@@ -15,8 +15,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::LazyLock;
 
-use gocore_etcd_tests::platform::Platform;
-use gocore_etcd_tests::{Server, binary, dist, skip};
+use gocore_etcd_release::platform::Platform;
+use gocore_etcd_release::{dist, paths};
+use gocore_etcd_tests::{Server, skip};
 use tempfile::TempDir;
 
 /// The checkout, which only the build may use.
@@ -29,7 +30,7 @@ fn release() -> &'static Path {
     static RELEASE: LazyLock<PathBuf> = LazyLock::new(|| match env::var_os("GOCORE_ETCD_DIST") {
         Some(built) => root().join(built).canonicalize().expect("GOCORE_ETCD_DIST is a directory"),
         None => {
-            let out = binary::target().join("dist-dev");
+            let out = paths::target().join("dist-dev");
             let machine = Platform::of_machine();
             let platforms = if skip::runs_all() { vec![machine, machine.with_musl()] } else { vec![machine] };
             dist::make(&platforms, "dev", &out).unwrap_or_else(|why| panic!("{why}"));

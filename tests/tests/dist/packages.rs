@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use gocore_etcd_tests::python::Python;
+use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
-use gocore_etcd_tests::{dist, documents};
+use gocore_etcd_release::dist;
+use gocore_etcd_tests::documents;
 
 use crate::{User, files, release, root, succeeded};
 
@@ -71,5 +72,5 @@ fn the_crate_builds_outside_the_workspace() {
     let mut cargo = std::process::Command::new("cargo");
     cargo.current_dir(dir.path().join(name)).args(["check", "--locked", "--lib"]);
     cargo.env("PROTOC", root().join("tools/protoc")).env("CARGO_TARGET_DIR", dir.path().join("target"));
-    succeeded(gocore_etcd_tests::cargo::as_from_a_shell(&mut cargo));
+    succeeded(gocore_etcd_release::cargo::as_from_a_shell(&mut cargo));
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use gocore_etcd_tests::platform::Platform;
+use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::is_omitted;
 
 use crate::elsewhere::{emulator, has};

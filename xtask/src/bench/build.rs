@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use gocore_etcd_tests::c::Library;
-use gocore_etcd_tests::library;
-use gocore_etcd_tests::python::{Python, wheel};
+use gocore_etcd_release::library;
+use gocore_etcd_release::python::{Python, wheel};
 
 use crate::run::workspace;
 
@@ -20,7 +20,7 @@ pub(super) const PEERS: [(&str, &[&str]); 4] = [
 ];
 
 fn directory() -> PathBuf {
-    gocore_etcd_tests::binary::target().join("bench")
+    gocore_etcd_release::paths::target().join("bench")
 }
 
 fn player(name: &str) -> PathBuf {

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_tests::cargo::{messages, shown};
+use gocore_etcd_release::cargo::{messages, shown};
 use serde_json::Value;
 
 use super::failures::Failures;

@@ -5,8 +5,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use super::{Python, directory};
-use crate::binary::{self, lock};
-use crate::cargo::{as_from_a_shell, said};
+use crate::paths::{self, lock};
+use crate::cargo::{as_from_a_shell, output_of};
 use crate::licences;
 use crate::platform::Platform;
 use crate::zig::Zig;
@@ -47,14 +47,14 @@ pub fn sdist(out: &Path) -> Result<PathBuf, String> {
 /// # Errors
 /// If it cannot be created.
 pub fn wheels() -> Result<PathBuf, String> {
-    let dir = binary::target().join("wheels");
+    let dir = paths::target().join("wheels");
     fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
     Ok(dir)
 }
 
 /// Runs maturin, and returns the file with this ending that it has written.
 fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf, String> {
-    let source = binary::workspace().join("python");
+    let source = paths::workspace().join("python");
     write_licences(&source)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
@@ -63,7 +63,7 @@ fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     }
     // maturin copies the module to the same place for every platform.
     let _lock = lock(&directory()?.join("maturin.lock")).map_err(|error| error.to_string())?;
-    said(as_from_a_shell(&mut maturin))?;
+    output_of(as_from_a_shell(&mut maturin))?;
     newest(out, ending).ok_or_else(|| format!("maturin left no {ending} in {}", out.display()))
 }
 

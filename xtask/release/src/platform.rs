@@ -4,8 +4,8 @@ use std::env;
 use std::path::Path;
 use std::process::Command;
 
-use crate::binary::workspace;
-use crate::cargo::said;
+use crate::paths::workspace;
+use crate::cargo::output_of;
 
 /// A processor architecture together with a C library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,10 +98,10 @@ impl Platform {
 pub fn add_target(target: &str) -> Result<(), String> {
     let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     rustc.current_dir(workspace()).args(["--print", "target-libdir", "--target", target]);
-    if !Path::new(said(&mut rustc)?.trim()).exists() {
+    if !Path::new(output_of(&mut rustc)?.trim()).exists() {
         eprintln!("gocore_etcd: rustup target add {target} ...");
         let mut rustup = Command::new("rustup");
-        said(rustup.current_dir(workspace()).args(["target", "add", target]))?;
+        output_of(rustup.current_dir(workspace()).args(["target", "add", target]))?;
     }
     Ok(())
 }

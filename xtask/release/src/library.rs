@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::binary::workspace;
+use crate::paths::workspace;
 use crate::cargo::{as_from_a_shell, built};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
 use crate::platform::Platform;

@@ -4,7 +4,7 @@ use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
-use crate::binary::{lock, workspace};
+use crate::paths::{lock, workspace};
 
 /// Calls `make` to create `place`, unless it was already made from the same `sources` and `circumstances`. Sources are
 /// files and directories of the workspace.
@@ -42,14 +42,14 @@ fn fingerprint(sources: &[impl AsRef<Path>], circumstances: &str) -> Result<u64,
 }
 
 fn add(path: &Path, hasher: &mut DefaultHasher) -> Result<(), String> {
-    let told = |error| format!("{}: {error}", path.display());
+    let with_path = |error| format!("{}: {error}", path.display());
     path.hash(hasher);
     if !path.is_dir() {
-        fs::read(path).map_err(told)?.hash(hasher);
+        fs::read(path).map_err(with_path)?.hash(hasher);
         return Ok(());
     }
-    let entries: Result<Vec<_>, _> = fs::read_dir(path).map_err(told)?.map(|entry| Ok(entry?.path())).collect();
-    let mut entries = entries.map_err(told)?;
+    let entries: Result<Vec<_>, _> = fs::read_dir(path).map_err(with_path)?.map(|entry| Ok(entry?.path())).collect();
+    let mut entries = entries.map_err(with_path)?;
     entries.sort_unstable();
     // Importing a Python module creates this directory.
     entries.iter().filter(|path| !path.ends_with("__pycache__")).try_for_each(|path| add(path, hasher))

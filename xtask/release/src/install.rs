@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use crate::binary::workspace;
+use crate::paths::workspace;
 use crate::library::Library;
 use crate::licences;
 
@@ -75,9 +75,9 @@ fn examples(workspace: &Path) -> Result<Vec<PathBuf>, String> {
     let mut examples = Vec::new();
     for language in ["c", "cpp"] {
         let dir = workspace.join("examples").join(language);
-        let told = |error: std::io::Error| format!("{}: {error}", dir.display());
-        for entry in fs::read_dir(&dir).map_err(told)? {
-            examples.push(entry.map_err(told)?.path());
+        let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
+        for entry in fs::read_dir(&dir).map_err(with_path)? {
+            examples.push(entry.map_err(with_path)?.path());
         }
     }
     examples.sort_unstable();

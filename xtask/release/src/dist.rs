@@ -5,14 +5,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::binary::{target, workspace};
-use crate::cargo::{as_from_a_shell, said};
+use crate::paths::{target, workspace};
+use crate::cargo::{as_from_a_shell, output_of};
 use crate::install::{install, install_program};
 use crate::library::{self, Library};
 use crate::platform::Platform;
 use crate::{program, python};
 
-mod system;
+mod deb_and_rpm;
 
 /// The version of everything in the release.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -26,18 +26,18 @@ pub const SUMS: &str = "SHA256SUMS";
 /// # Errors
 /// What failed, with its output.
 pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<PathBuf>, String> {
-    let told = |error: std::io::Error| format!("{}: {error}", out.display());
+    let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
     // Nothing of an earlier build may be released again.
     if out.exists() {
-        fs::remove_dir_all(out).map_err(told)?;
+        fs::remove_dir_all(out).map_err(with_path)?;
     }
-    fs::create_dir_all(out).map_err(told)?;
+    fs::create_dir_all(out).map_err(with_path)?;
     for &platform in platforms {
         let library = library::build_for(platform, profile)?;
         let program = program::build_for(platform, profile)?;
         archive(&library, &program, platform, out)?;
         if !platform.is_musl() {
-            system::packages(&library, &program, platform, out)?;
+            deb_and_rpm::packages(&library, &program, platform, out)?;
         }
         python::portable_wheel(platform, profile, out)?;
     }
@@ -63,14 +63,14 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
     let mut tar = Command::new("tar");
     tar.args(["--create", "--owner=root:0", "--group=root:0", "--sort=name", "--use-compress-program=gzip -n"]);
     tar.arg("--file").arg(out.join(format!("{name}.tar.gz"))).arg("--directory").arg(staged.path()).arg(name);
-    said(&mut tar).map(drop)
+    output_of(&mut tar).map(drop)
 }
 
 /// The Rust crate.
 fn rust(out: &Path) -> Result<(), String> {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.current_dir(workspace()).args(["package", "--locked", "--package", "gocore-etcd-core"]);
-    said(as_from_a_shell(cargo.args(["--no-verify", "--allow-dirty"])))?;
+    output_of(as_from_a_shell(cargo.args(["--no-verify", "--allow-dirty"])))?;
     let name = format!("gocore-etcd-core-{VERSION}.crate");
     let made = target().join("package").join(&name);
     fs::copy(&made, out.join(name)).map(drop).map_err(|error| format!("{}: {error}", made.display()))
@@ -78,12 +78,12 @@ fn rust(out: &Path) -> Result<(), String> {
 
 /// Writes the checksums of all files, and returns the files.
 fn sums(out: &Path) -> Result<Vec<PathBuf>, String> {
-    let told = |error: std::io::Error| format!("{}: {error}", out.display());
-    let entries: Result<Vec<_>, _> = fs::read_dir(out).map_err(told)?.map(|entry| Ok(entry?.file_name())).collect();
-    let mut names = entries.map_err(told)?;
+    let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
+    let entries: Result<Vec<_>, _> = fs::read_dir(out).map_err(with_path)?.map(|entry| Ok(entry?.file_name())).collect();
+    let mut names = entries.map_err(with_path)?;
     names.sort_unstable();
-    let sums = said(Command::new("sha256sum").current_dir(out).args(&names))?;
-    fs::write(out.join(SUMS), sums).map_err(told)?;
+    let sums = output_of(Command::new("sha256sum").current_dir(out).args(&names))?;
+    fs::write(out.join(SUMS), sums).map_err(with_path)?;
     names.push(SUMS.into());
     Ok(names.into_iter().map(|name| out.join(name)).collect())
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::binary::workspace;
+use crate::paths::workspace;
 use crate::cargo::{as_from_a_shell, built_with};
 use crate::platform::Platform;
 use crate::zig::Zig;

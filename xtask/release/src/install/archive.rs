@@ -9,8 +9,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::binary::workspace;
-use crate::cargo::said;
+use crate::paths::workspace;
+use crate::cargo::output_of;
 use crate::zig::Zig;
 
 /// The bitcode of the objects is of no use once they are combined, and tools that look for bitcode fail on it.
@@ -53,8 +53,8 @@ impl Binutils {
     /// If rustc does not say where they are.
     pub fn of_rust(zig: &Zig) -> Result<Self, String> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        let said = said(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
-        let (sysroot, libraries) = said.trim().split_once('\n').ok_or("rustc does not say where it is")?;
+        let output = output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
+        let (sysroot, libraries) = output.trim().split_once('\n').ok_or("rustc does not say where it is")?;
         let (sysroot, bin) = (Path::new(sysroot), Path::new(libraries).with_file_name("bin"));
         Ok(Self {
             ld: vec![bin.join("rust-lld").into(), "-flavor".into(), "gnu".into()],
@@ -81,8 +81,8 @@ impl Binutils {
 /// # Errors
 /// The output of the tool that failed.
 pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf, String> {
-    let told = |error: std::io::Error| format!("{}: {error}", dir.display());
-    fs::create_dir_all(dir).map_err(told)?;
+    let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
+    fs::create_dir_all(dir).map_err(with_path)?;
     let symbols = workspace().join("ffi/abi/symbols.txt");
     let names = fs::read_to_string(&symbols).map_err(|error| format!("{}: {error}", symbols.display()))?;
     let [combined, object, map, renamed] =
@@ -94,19 +94,19 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     let mut ld = tools.run(&tools.ld);
     ld.args(["-r", "--force-group-allocation", "-o"]).arg(&combined);
     ld.args(names.lines().map(|name| format!("--undefined={name}"))).arg(archive);
-    said(ld.arg(format!("-Map={}", map.display())))?;
-    let sections = fs::read_to_string(&map).map_err(told)?;
-    fs::write(&renamed, if tools.renames { with_common_names(&sections) } else { String::new() }).map_err(told)?;
+    output_of(ld.arg(format!("-Map={}", map.display())))?;
+    let sections = fs::read_to_string(&map).map_err(with_path)?;
+    fs::write(&renamed, if tools.renames { with_common_names(&sections) } else { String::new() }).map_err(with_path)?;
     let mut objcopy = tools.run(&tools.objcopy);
     objcopy.arg("--strip-debug").args(BITCODE.map(|section| format!("--remove-section={section}")));
     objcopy.arg(format!("--keep-global-symbols={}", symbols.display())).arg(format!("@{}", renamed.display()));
     objcopy.arg(&combined).arg(&object);
-    said(&mut objcopy)?;
+    output_of(&mut objcopy)?;
     // An existing archive would be extended.
     drop(fs::remove_file(&sealed));
-    said(tools.run(&tools.ar).arg("rcs").arg(&sealed).arg(&object))?;
+    output_of(tools.run(&tools.ar).arg("rcs").arg(&sealed).arg(&object))?;
     for left in [combined, object, map, renamed] {
-        fs::remove_file(&left).map_err(told)?;
+        fs::remove_file(&left).map_err(with_path)?;
     }
     Ok(sealed)
 }
@@ -129,7 +129,7 @@ fn with_common_names(map: &str) -> String {
 pub(crate) fn without_debug_symbols(shared: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf, String> {
     fs::create_dir_all(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
     let stripped = dir.join("libgocore_etcd.so");
-    said(tools.run(&tools.objcopy).arg("--strip-unneeded").arg(shared).arg(&stripped))?;
+    output_of(tools.run(&tools.objcopy).arg("--strip-unneeded").arg(shared).arg(&stripped))?;
     Ok(stripped)
 }
 

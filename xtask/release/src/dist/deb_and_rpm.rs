@@ -8,8 +8,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::VERSION;
-use crate::binary::workspace;
-use crate::cargo::said;
+use crate::paths::workspace;
+use crate::cargo::output_of;
 use crate::install::{install, install_program};
 use crate::library::Library;
 use crate::platform::Platform;
@@ -64,7 +64,7 @@ fn package(
     // The first run builds nfpm, which takes a minute.
     let mut package = Command::new("go");
     package.env_remove("GOFLAGS").args(["run", NFPM, "package", "--packager", kind.name(), "--config"]);
-    said(package.arg(&description).arg("--target").arg(out)).map(drop)
+    output_of(package.arg(&description).arg("--target").arg(out)).map(drop)
 }
 
 /// The shared library and the licences. Everything else is for building programs.

@@ -11,8 +11,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::binary::workspace;
-use crate::cargo::{as_from_a_shell, said};
+use crate::paths::workspace;
+use crate::cargo::{as_from_a_shell, output_of};
 
 /// The name of the licence file in packages.
 pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
@@ -113,7 +113,7 @@ fn tidied(text: &str) -> String {
 /// that page.
 fn standard_library() -> Result<String, String> {
     let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-    let sysroot = said(rustc.current_dir(workspace()).args(["--print", "sysroot"]))?;
+    let sysroot = output_of(rustc.current_dir(workspace()).args(["--print", "sysroot"]))?;
     let page = Path::new(sysroot.trim()).join("share/doc/rust/COPYRIGHT-library.html");
     let Ok(page) = fs::read_to_string(page) else {
         return Ok("Copyright The Rust Project Developers: https://github.com/rust-lang/rust".to_owned());
@@ -134,5 +134,5 @@ fn standard_library() -> Result<String, String> {
 
 fn cargo(args: &[&str]) -> Result<String, String> {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    said(as_from_a_shell(cargo.current_dir(workspace()).args(args)))
+    output_of(as_from_a_shell(cargo.current_dir(workspace()).args(args)))
 }

@@ -1,0 +1,22 @@
+//! Builds what is published: the C library, the command line program, the Python package and the crate. The commands of
+//! `cargo xtask` call it, and the tests install what it builds.
+//!
+//! # Layout
+//! - [`dist`]: everything that a release consists of; `dist/deb_and_rpm.rs` builds the packages of distributions
+//! - [`library`] builds the C library, [`program`] the command line program; [`install`] lays them out below a prefix
+//! - [`python`]: wheels, the sdist and virtual environments
+//! - [`licences`]: the licences of the libraries that a package contains
+//! - [`platform`]: the platforms that packages are built for; [`zig`] links for them
+//! - [`cargo`], [`made`](mod@made), [`paths`]: running cargo, reusing what is up to date, the workspace's directories
+
+pub mod cargo;
+pub mod dist;
+pub mod install;
+pub mod library;
+pub mod licences;
+pub mod made;
+pub mod paths;
+pub mod platform;
+pub mod program;
+pub mod python;
+pub mod zig;
