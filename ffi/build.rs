@@ -11,5 +11,7 @@ fn main() {
         println!("cargo:rustc-cdylib-link-arg=-Wl,-soname,libgocore_etcd.so.0");
         // A library with threads cannot be unloaded: dlclose leaves it where it is.
         println!("cargo:rustc-cdylib-link-arg=-Wl,-z,nodelete");
+        // Debuggers, profilers and rpmbuild identify a library by its build id.
+        println!("cargo:rustc-cdylib-link-arg=-Wl,--build-id=sha1");
     }
 }

@@ -4,6 +4,11 @@
 # Where this file lies says where the rest is: the installation may be moved as a whole.
 get_filename_component(_gocore_etcd_libraries "${CMAKE_CURRENT_LIST_DIR}/../.." ABSOLUTE)
 get_filename_component(_gocore_etcd_headers "${_gocore_etcd_libraries}/@PREFIX@/include" ABSOLUTE)
+if(NOT EXISTS "${_gocore_etcd_headers}/gocore_etcd.h")
+  # CMake has found this file through a link, such as /lib to /usr/lib.
+  get_filename_component(_gocore_etcd_libraries "${_gocore_etcd_libraries}" REALPATH)
+  get_filename_component(_gocore_etcd_headers "${_gocore_etcd_libraries}/@PREFIX@/include" ABSOLUTE)
+endif()
 
 if(NOT TARGET gocore_etcd::gocore_etcd)
   add_library(gocore_etcd::gocore_etcd SHARED IMPORTED)

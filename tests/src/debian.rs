@@ -18,7 +18,9 @@ pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<(), String>
     let file = fs::read_dir(downloaded.path()).map_err(told)?.next();
     let file = file.ok_or_else(|| format!("apt-get has downloaded no {package}"))?.map_err(told)?.path();
     let contents = downloaded.path().join("contents.tar");
-    output_of(Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents))?;
+    output_of(
+        Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents),
+    )?;
     output_of(Command::new("tar").arg("xf").arg(contents).arg("-C").arg(to).arg(only)).map(drop)
 }
 

@@ -4,7 +4,7 @@ mod cycles;
 
 use std::process::Command;
 
-use gocore_etcd_release::platform::add_target;
+use gocore_etcd_release::platform::{MACOS, add_target};
 use gocore_etcd_release::zig::Zig;
 
 use crate::Outcome;
@@ -13,7 +13,6 @@ use crate::run::{cargo, show, workspace};
 use crate::simulate;
 use crate::wheel;
 
-const MACOS: &str = "aarch64-apple-darwin";
 const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
 
 pub(crate) fn run() -> Outcome {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use gocore_etcd_release::paths::target;
 use gocore_etcd_release::dist;
+use gocore_etcd_release::paths::target;
 use gocore_etcd_release::platform::Platform;
 
 use crate::Outcome;

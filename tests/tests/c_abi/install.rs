@@ -5,17 +5,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use gocore_etcd_tests::c::made_by;
 use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
 use gocore_etcd_release::made::made;
+use gocore_etcd_release::platform::host;
+use gocore_etcd_tests::c::made_by;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::story::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
 
 /// What is installed beside the libraries, and how.
-const PARTS: [&str; 7] = ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
+const PARTS: [&str; 7] =
+    ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
 /// An installation that was staged in one directory and moved to another one, as a package is.
 struct Installed {
@@ -33,7 +35,7 @@ impl Installed {
         let made = made(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
             drop(fs::remove_dir_all(&prefix));
             let staged = library_dir().join("staged");
-            let built = Library { shared, archive }.for_users(&Binutils::of_machine())?;
+            let built = Library { shared, archive, target: host()? }.for_users(&Binutils::of_machine())?;
             install(&built, &staged, "lib")?;
             fs::rename(&staged, &prefix).map_err(|error| error.to_string())
         });
@@ -85,7 +87,8 @@ impl Installed {
 #[test]
 fn everything_lies_where_the_tools_look_for_it() {
     let installed = Installed::new().prefix.join("lib");
-    let built = Library { shared: installed.join("libgocore_etcd.so"), archive: installed.join("libgocore_etcd.a") };
+    let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(|name| installed.join(name));
+    let built = Library { shared, archive, target: host().expect("a target") };
     let dir = tempfile::tempdir().expect("a directory");
     let prefix = dir.path();
     install(&built, prefix, "lib").expect("installs");

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_release::platform::Platform;
-use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 use gocore_etcd_release::dist;
+use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
+use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 
 use crate::{User, files, release, succeeded, uses};
 
@@ -110,9 +110,16 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
     };
     assert_eq!(field(&packages[0], "Depends"), format!("libgocore-etcd0 (= {})", dist::VERSION));
     assert_eq!(field(&packages[1], "Depends"), "libc6 (>= 2.28)");
+    let shlibs = succeeded(user.command("dpkg-deb").arg("--info").arg(&packages[1]).arg("shlibs")).stdout;
+    assert_eq!(String::from_utf8_lossy(&shlibs), format!("libgocore_etcd 0 libgocore-etcd0 (>= {})\n", dist::VERSION));
 
     let libraries = format!("lib/{}-linux-gnu", Platform::of_machine().architecture());
-    serves_below(&user, &root.join("usr"), &libraries).await;
+    let shared = root.join("usr").join(&libraries).join("libgocore_etcd.so");
+    let notes = succeeded(user.command("readelf").arg("--notes").arg(shared)).stdout;
+    assert!(String::from_utf8_lossy(&notes).contains("NT_GNU_BUILD_ID"));
+    // As on Debian itself, CMake finds the package through this link.
+    std::os::unix::fs::symlink("usr/lib", root.join("lib")).expect("a link");
+    serves_below(&user, &root, &libraries).await;
 }
 
 #[tokio::test]

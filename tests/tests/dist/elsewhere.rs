@@ -3,10 +3,10 @@
 use std::env;
 use std::path::PathBuf;
 
-use gocore_etcd_release::platform::Platform;
-use gocore_etcd_tests::skip::is_omitted;
-use gocore_etcd_release::zig::Zig;
 use gocore_etcd_release::dist;
+use gocore_etcd_release::platform::Platform;
+use gocore_etcd_release::zig::Zig;
+use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{debian, not_to_be_had};
 
 use crate::{User, release, succeeded, uses};

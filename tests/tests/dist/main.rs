@@ -31,6 +31,8 @@ fn release() -> &'static Path {
         Some(built) => root().join(built).canonicalize().expect("GOCORE_ETCD_DIST is a directory"),
         None => {
             let out = paths::target().join("dist-dev");
+            // The tests look at every file in it.
+            drop(fs::remove_dir_all(&out));
             let machine = Platform::of_machine();
             let platforms = if skip::runs_all() { vec![machine, machine.with_musl()] } else { vec![machine] };
             dist::make(&platforms, "dev", &out).unwrap_or_else(|why| panic!("{why}"));

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use gocore_etcd_release::python::Python;
-use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 use gocore_etcd_release::dist;
+use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::documents;
+use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 
 use crate::{User, files, release, root, succeeded};
 

@@ -1,14 +1,15 @@
 //! Builds everything that a release consists of; `cargo xtask dist` is the command.
 
 use std::env;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::paths::{target, workspace};
 use crate::cargo::{as_from_a_shell, output_of};
 use crate::install::{install, install_program};
 use crate::library::{self, Library};
+use crate::paths::{target, workspace};
 use crate::platform::Platform;
 use crate::{program, python};
 
@@ -20,30 +21,47 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The names of the checksums' file.
 pub const SUMS: &str = "SHA256SUMS";
 
-/// Builds the packages for these platforms with one of cargo's profiles, and the sources, into an empty directory `out`.
-/// Returns the files.
+/// Builds the packages for these platforms with one of cargo's profiles, and the sources. Puts them into the directory
+/// `out`, and returns the files. Files of the same names are replaced; everything else in `out` stays as it is.
 ///
 /// # Errors
 /// What failed, with its output.
 pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<PathBuf>, String> {
+    into_directory(out, |staged| {
+        for &platform in platforms {
+            let step = |what: &str| eprintln!("gocore_etcd: building {what} for {} ...", platform.name());
+            step("the C library");
+            let library = library::build_for(platform, profile)?;
+            step("the command line program");
+            let program = program::build_for(platform, profile)?;
+            archive(&library, &program, platform, staged)?;
+            if !platform.is_musl() {
+                step(".deb and .rpm");
+                deb_and_rpm::packages(&library, &program, platform, staged)?;
+            }
+            step("the wheel");
+            python::portable_wheel(platform, profile, staged)?;
+        }
+        eprintln!("gocore_etcd: packing the sources ...");
+        python::sdist(staged)?;
+        rust(staged)
+    })
+}
+
+/// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums name nothing
+/// of an earlier build, and a build that fails changes nothing.
+fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<(), String>) -> Result<Vec<PathBuf>, String> {
     let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
-    // Nothing of an earlier build may be released again.
-    if out.exists() {
-        fs::remove_dir_all(out).map_err(with_path)?;
+    let earlier = fs::read(out.join(SUMS)).unwrap_or_default();
+    if !String::from_utf8_lossy(&earlier).lines().all(|line| line.contains("gocore")) {
+        return Err(format!("{} has the checksums of other files: choose another directory", out.join(SUMS).display()));
     }
     fs::create_dir_all(out).map_err(with_path)?;
-    for &platform in platforms {
-        let library = library::build_for(platform, profile)?;
-        let program = program::build_for(platform, profile)?;
-        archive(&library, &program, platform, out)?;
-        if !platform.is_musl() {
-            deb_and_rpm::packages(&library, &program, platform, out)?;
-        }
-        python::portable_wheel(platform, profile, out)?;
-    }
-    python::sdist(out)?;
-    rust(out)?;
-    sums(out)
+    // The tools run in other directories.
+    let staged = tempfile::tempdir_in(std::path::absolute(out).map_err(with_path)?).map_err(with_path)?;
+    build(staged.path())?;
+    let moved = |name: OsString| fs::rename(staged.path().join(&name), out.join(&name)).map(|()| out.join(name));
+    sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().map_err(with_path)
 }
 
 /// The name of the C library's archive without its ending. The archive contains one directory of this name.
@@ -57,7 +75,7 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
     let name = name(platform);
     let tree = staged.path().join(&name);
     install(library, &tree, "lib")?;
-    install_program(program, &tree)?;
+    install_program(program, platform, &tree)?;
     let project = workspace().join("ffi/install/CMakeLists.txt");
     fs::copy(&project, tree.join("CMakeLists.txt")).map_err(|error| format!("{}: {error}", project.display()))?;
     let mut tar = Command::new("tar");
@@ -76,14 +94,18 @@ fn rust(out: &Path) -> Result<(), String> {
     fs::copy(&made, out.join(name)).map(drop).map_err(|error| format!("{}: {error}", made.display()))
 }
 
-/// Writes the checksums of all files, and returns the files.
-fn sums(out: &Path) -> Result<Vec<PathBuf>, String> {
+/// Writes the checksums of all files, and returns their names.
+fn sums(out: &Path) -> Result<Vec<OsString>, String> {
     let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
-    let entries: Result<Vec<_>, _> = fs::read_dir(out).map_err(with_path)?.map(|entry| Ok(entry?.file_name())).collect();
+    let entries: Result<Vec<_>, _> =
+        fs::read_dir(out).map_err(with_path)?.map(|entry| Ok(entry?.file_name())).collect();
     let mut names = entries.map_err(with_path)?;
     names.sort_unstable();
     let sums = output_of(Command::new("sha256sum").current_dir(out).args(&names))?;
     fs::write(out.join(SUMS), sums).map_err(with_path)?;
     names.push(SUMS.into());
-    Ok(names.into_iter().map(|name| out.join(name)).collect())
+    Ok(names)
 }
+
+#[cfg(test)]
+mod tests;

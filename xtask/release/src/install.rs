@@ -6,9 +6,9 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use crate::paths::workspace;
 use crate::library::Library;
 use crate::licences;
+use crate::paths::workspace;
 
 mod archive;
 mod program;
@@ -62,7 +62,7 @@ pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>, 
         target.filled(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
     }
     let documents = "share/doc/gocore_etcd";
-    target.licences("gocore-etcd-ffi", documents)?;
+    target.licences("gocore-etcd-ffi", &library.target, documents)?;
     for example in examples(&workspace)? {
         let name = example.file_name().unwrap_or_default().to_string_lossy();
         target.file(&example, &format!("{documents}/examples/{name}"), 0o644)?;
@@ -130,9 +130,9 @@ impl Target {
     }
 
     /// The project's licence, and those of everything that this package of the workspace links in.
-    fn licences(&mut self, package: &str, dir: &str) -> Result<(), String> {
+    fn licences(&mut self, package: &str, target: &str, dir: &str) -> Result<(), String> {
         self.file(&workspace().join("LICENSE"), &format!("{dir}/LICENSE"), 0o644)?;
-        self.text(&licences::third_party(package)?, &format!("{dir}/{}", licences::THIRD_PARTY))
+        self.text(&licences::third_party(package, target)?, &format!("{dir}/{}", licences::THIRD_PARTY))
     }
 
     fn text(&mut self, text: &str, name: &str) -> Result<(), String> {

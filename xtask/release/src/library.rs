@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::paths::workspace;
 use crate::cargo::{as_from_a_shell, built};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
-use crate::platform::Platform;
+use crate::paths::workspace;
+use crate::platform::{Platform, host};
 use crate::zig::Zig;
 
 /// The files of the library for one platform.
@@ -16,6 +16,8 @@ pub struct Library {
     pub shared: PathBuf,
     /// `libgocore_etcd.a`.
     pub archive: PathBuf,
+    /// Rust's name of the target that they were built for.
+    pub target: String,
 }
 
 impl Library {
@@ -31,7 +33,7 @@ impl Library {
         }
         let dir = self.archive.with_file_name("for-users");
         let shared = without_debug_symbols(&self.shared, &dir, tools)?;
-        Ok(Self { shared, archive: with_only_our_symbols(&self.archive, &dir, tools)? })
+        Ok(Self { shared, archive: with_only_our_symbols(&self.archive, &dir, tools)?, target: self.target.clone() })
     }
 }
 
@@ -52,7 +54,7 @@ pub fn build(profile: &str) -> Result<Library, String> {
         "dev" => cargo.arg("build").args(WHAT),
         _ => cargo.arg("rustc").args(WHAT).args(KINDS),
     };
-    finish(cargo, profile)
+    finish(cargo, profile, host()?)
 }
 
 /// Builds the library for every Linux of this platform: with glibc 2.28 or newer, or with musl.
@@ -63,12 +65,12 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<Library, String> {
     let zig = Zig::get()?;
     let mut cargo = zig.rustc(platform)?;
     cargo.args(WHAT).args(KINDS);
-    finish(cargo, profile)?.for_users(&Binutils::of_rust(&zig)?)
+    finish(cargo, profile, platform.triple())?.for_users(&Binutils::of_rust(&zig)?)
 }
 
-fn finish(mut cargo: Command, profile: &str) -> Result<Library, String> {
+fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library, String> {
     cargo.current_dir(workspace()).args(["--profile", profile]);
     as_from_a_shell(&mut cargo);
     let [shared, archive] = built(cargo, NAMES)?;
-    Ok(Library { shared, archive })
+    Ok(Library { shared, archive, target })
 }

@@ -11,8 +11,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::paths::workspace;
 use crate::cargo::{as_from_a_shell, output_of};
+use crate::paths::workspace;
 
 /// The name of the licence file in packages.
 pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
@@ -20,17 +20,15 @@ pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
 /// Files with licences and notices start with one of these, in any case.
 const BEGINNINGS: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
 
-/// The licences of all crates that cargo links into this package of the workspace, and of the standard library. Each
-/// text appears once, with the names of the packages that use it.
+/// The licences of all crates that cargo links into this package of the workspace for a target such as
+/// `aarch64-apple-darwin`, and of the standard library. Each text appears once, with the names of the packages that use it.
 ///
 /// # Errors
 /// A message for the user, for example if a package has no licence text.
-pub fn third_party(package: &str) -> Result<String, String> {
-    let linked = ["tree", "--locked", "--package", package, "--edges", "normal,no-proc-macro"];
+pub fn third_party(package: &str, target: &str) -> Result<String, String> {
+    let linked = ["tree", "--locked", "--package", package, "--target", target, "--edges", "normal,no-proc-macro"];
     let linked = cargo(&[&linked[..], &["--prefix", "none", "--no-dedupe", "--format", "{p}"]].concat())?;
-    let host = cargo(&["-vV"])?;
-    let host = host.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or_default();
-    let metadata = cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform", host])?;
+    let metadata = cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform", target])?;
     let metadata: Value = serde_json::from_str(&metadata).map_err(|error| error.to_string())?;
     let known: BTreeMap<_, _> = metadata["packages"].as_array().into_iter().flatten().map(Package::new).collect();
 
@@ -46,6 +44,7 @@ pub fn third_party(package: &str) -> Result<String, String> {
         let siblings =
             known.values().filter(|other| other.repository.is_some() && other.repository == package.repository);
         let found = std::iter::once(package).chain(siblings).map(Package::texts).find(|texts| *texts != Ok(Vec::new()));
+        let found = found.or_else(|| apache(package, known.values()).map(|text| Ok(vec![text])));
         for text in found.ok_or_else(|| format!("{name} ({}) has no licence text", package.licence))?? {
             texts.entry(text).or_default().push(format!("{name} ({})", package.licence));
         }
@@ -58,6 +57,16 @@ pub fn third_party(package: &str) -> Result<String, String> {
     let sections: Vec<_> =
         sections.into_iter().map(|(names, text)| format!("{rule}\n{names}\n{rule}\n\n{text}\n")).collect();
     Ok(format!("{package} contains the libraries named below. Their licences:\n\n{}", sections.join("\n")))
+}
+
+/// The Apache licence, if it is among those that `package` may be used under. Its terms name no author, so the copy of any
+/// other package will do.
+fn apache<'a>(package: &Package, others: impl Iterator<Item = &'a Package>) -> Option<String> {
+    const END: &str = "END OF TERMS AND CONDITIONS";
+    package.licence.split(" OR ").find(|licence| *licence == "Apache-2.0")?;
+    let is_apache = |text: &String| text.trim_start().starts_with("Apache License") && text.contains("Version 2.0");
+    let mut texts = others.filter_map(|other| other.texts().ok()).flatten().filter(is_apache);
+    texts.find_map(|text| Some(format!("{}{END}", text.split_once(END)?.0)))
 }
 
 struct Package {
@@ -135,4 +144,21 @@ fn standard_library() -> Result<String, String> {
 fn cargo(args: &[&str]) -> Result<String, String> {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     output_of(as_from_a_shell(cargo.current_dir(workspace()).args(args)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::third_party;
+    use crate::platform::{MACOS, Platform};
+
+    #[test]
+    fn every_package_has_its_list_for_every_target() {
+        for target in Platform::ALL.map(Platform::triple).iter().map(String::as_str).chain([MACOS]) {
+            for package in ["gocore-etcd-ffi", "gocore-etcd-cli", "gocore-etcd-python"] {
+                let list = third_party(package, target).unwrap_or_else(|why| panic!("{package}, {target}: {why}"));
+                assert!(list.contains("tokio v1"), "{package}, {target}");
+                assert_eq!(list.contains("inotify v"), target != MACOS, "{package}, {target}");
+            }
+        }
+    }
 }

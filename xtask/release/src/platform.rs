@@ -4,8 +4,11 @@ use std::env;
 use std::path::Path;
 use std::process::Command;
 
-use crate::paths::workspace;
 use crate::cargo::output_of;
+use crate::paths::workspace;
+
+/// The target of the wheel for macOS.
+pub const MACOS: &str = "aarch64-apple-darwin";
 
 /// A processor architecture together with a C library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,4 +107,13 @@ pub fn add_target(target: &str) -> Result<(), String> {
         output_of(rustup.current_dir(workspace()).args(["target", "add", target]))?;
     }
     Ok(())
+}
+
+/// Rust's name of this machine's target.
+///
+/// # Errors
+/// The output of rustc.
+pub fn host() -> Result<String, String> {
+    let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    Ok(output_of(rustc.current_dir(workspace()).args(["--print", "host-tuple"]))?.trim().to_owned())
 }

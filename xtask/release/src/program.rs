@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use crate::paths::workspace;
 use crate::cargo::{as_from_a_shell, built_with};
+use crate::paths::workspace;
 use crate::platform::Platform;
 use crate::zig::Zig;
 

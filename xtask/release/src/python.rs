@@ -8,8 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::paths::{self, lock};
 use crate::made::made;
+use crate::paths::{self, lock};
 
 mod packages;
 
@@ -29,7 +29,7 @@ const SOURCES: [&str; 10] = [
     "python/tools.txt",
 ];
 
-const TOOLS: &str = include_str!("../../python/tools.txt");
+const TOOLS: &str = include_str!("../../../python/tools.txt");
 /// The compiler zig, which links for every Linux, and the wrapper with which cargo uses it.
 const ZIG: [&str; 2] = ["ziglang==0.17.1", "cargo-zigbuild==0.24.1"];
 

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use gocore_etcd_tests::c::Library;
 use gocore_etcd_release::library;
 use gocore_etcd_release::python::{Python, wheel};
+use gocore_etcd_tests::c::Library;
 
 use crate::run::workspace;
 

@@ -8,10 +8,10 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::VERSION;
-use crate::paths::workspace;
 use crate::cargo::output_of;
 use crate::install::{install, install_program};
 use crate::library::Library;
+use crate::paths::workspace;
 use crate::platform::Platform;
 
 /// The newest nfpm that Go 1.26 builds.
@@ -41,7 +41,7 @@ pub(super) fn packages(library: &Library, program: &Path, platform: Platform, ou
         let usr = staged.path().join("usr");
         let files = install(library, &usr, &kind.libraries(platform))?;
         let (run_time, development) = files.into_iter().partition(|file| is_needed_to_run(file));
-        let program = install_program(program, &usr)?;
+        let program = install_program(program, platform, &usr)?;
         for (part, files) in [(Part::RunTime, run_time), (Part::Development, development), (Part::Program, program)] {
             package(kind, part, platform, (staged.path(), &files), out)?;
         }
@@ -64,7 +64,25 @@ fn package(
     // The first run builds nfpm, which takes a minute.
     let mut package = Command::new("go");
     package.env_remove("GOFLAGS").args(["run", NFPM, "package", "--packager", kind.name(), "--config"]);
-    output_of(package.arg(&description).arg("--target").arg(out)).map(drop)
+    output_of(package.arg(&description).arg("--target").arg(out))?;
+    if (kind, part) == (Kind::Deb, Part::RunTime) {
+        add_shlibs(&out.join(format!("{RUN_TIME}_{VERSION}_{}.deb", platform.debian_architecture())), staged)?;
+    }
+    Ok(())
+}
+
+/// Adds the control file `shlibs`, which nfpm cannot write. From it, dpkg-shlibdeps takes the dependency for the package of
+/// a program that links the library.
+fn add_shlibs(package: &Path, scratch: &Path) -> Result<(), String> {
+    let shlibs = scratch.join("shlibs");
+    fs::write(&shlibs, format!("libgocore_etcd 0 {RUN_TIME} (>= {VERSION})\n"))
+        .map_err(|error| format!("{}: {error}", shlibs.display()))?;
+    let script = r#"ar x "$1" control.tar.gz
+        gzip -d control.tar.gz
+        tar --append --owner=root:0 --group=root:0 --mode=644 --file control.tar ./shlibs
+        gzip -n control.tar
+        ar rDS "$1" control.tar.gz"#;
+    output_of(Command::new("sh").current_dir(scratch).args(["-ec", script, "sh"]).arg(package)).map(drop)
 }
 
 /// The shared library and the licences. Everything else is for building programs.

@@ -9,8 +9,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::paths::workspace;
 use crate::cargo::output_of;
+use crate::paths::workspace;
 use crate::zig::Zig;
 
 /// The bitcode of the objects is of no use once they are combined, and tools that look for bitcode fail on it.
@@ -53,7 +53,8 @@ impl Binutils {
     /// If rustc does not say where they are.
     pub fn of_rust(zig: &Zig) -> Result<Self, String> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        let output = output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
+        let output =
+            output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
         let (sysroot, libraries) = output.trim().split_once('\n').ok_or("rustc does not say where it is")?;
         let (sysroot, bin) = (Path::new(sysroot), Path::new(libraries).with_file_name("bin"));
         Ok(Self {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::Target;
+use crate::platform::Platform;
 use crate::program::NAME;
 
 /// Where bash, zsh and fish look for the completion of a program, and what lies there. The program prints the rest, so the
@@ -20,12 +21,12 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn install_program(program: &Path, to: &Path) -> Result<Vec<PathBuf>, String> {
+pub(crate) fn install_program(program: &Path, platform: Platform, to: &Path) -> Result<Vec<PathBuf>, String> {
     let mut target = Target { to: to.to_owned(), lib: String::new(), placed: Vec::new() };
     target.file(program, &format!("bin/{NAME}"), 0o755)?;
     for (name, text) in COMPLETIONS {
         target.text(text, &format!("share/{name}"))?;
     }
-    target.licences("gocore-etcd-cli", &format!("share/doc/{NAME}"))?;
+    target.licences("gocore-etcd-cli", &platform.with_musl().triple(), &format!("share/doc/{NAME}"))?;
     Ok(target.placed)
 }

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use super::{Python, directory};
-use crate::paths::{self, lock};
 use crate::cargo::{as_from_a_shell, output_of};
 use crate::licences;
-use crate::platform::Platform;
+use crate::paths::{self, lock};
+use crate::platform::{Platform, host};
 use crate::zig::Zig;
 
 /// Builds a wheel for this machine into `out`, with one of cargo's profiles, and returns its path.
@@ -55,14 +55,14 @@ pub fn wheels() -> Result<PathBuf, String> {
 /// Runs maturin, and returns the file with this ending that it has written.
 fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf, String> {
     let source = paths::workspace().join("python");
-    write_licences(&source)?;
+    // The licences and the module are written to the same place for every platform.
+    let _lock = lock(&directory()?.join("maturin.lock")).map_err(|error| error.to_string())?;
+    write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
     if let Some((zig, platform)) = zig {
         zig.build_for(platform, &mut maturin)?;
     }
-    // maturin copies the module to the same place for every platform.
-    let _lock = lock(&directory()?.join("maturin.lock")).map_err(|error| error.to_string())?;
     output_of(as_from_a_shell(&mut maturin))?;
     newest(out, ending).ok_or_else(|| format!("maturin left no {ending} in {}", out.display()))
 }
@@ -75,8 +75,8 @@ fn newest(dir: &Path, ending: &str) -> Option<PathBuf> {
 }
 
 /// Writes the licences of the linked libraries to where maturin looks for licences. Git ignores the file.
-fn write_licences(source: &Path) -> Result<(), String> {
-    let text = licences::third_party("gocore-etcd-python")?;
+fn write_licences(source: &Path, target: &str) -> Result<(), String> {
+    let text = licences::third_party("gocore-etcd-python", target)?;
     let write = || {
         // Other processes may be building too. They must not read half a file.
         let mut file = tempfile::NamedTempFile::new_in(source)?;
