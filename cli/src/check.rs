@@ -6,10 +6,10 @@ use std::time::{Duration, Instant, SystemTime};
 use gocore_etcd_core::{Client, Cmp, Compare, Error, ErrorKind, Op, Txn, known_server_problem};
 use serde::Serialize;
 
-use crate::failure::{Outcome, say};
+use crate::failure::{self, Failure, Outcome, say};
 use crate::http::get;
 use crate::output::{Output, json};
-use crate::settings::Settings;
+use crate::settings::{Connect, Settings};
 
 /// How often an endpoint is asked. The fastest answer counts, because the first one includes the start of a connection.
 const READS: u32 = 5;
@@ -31,34 +31,47 @@ struct Endpoint {
     problems: Vec<String>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 struct Report {
     endpoints: Vec<Endpoint>,
     prefix: String,
     /// What the user may not read or write.
     denied: Vec<String>,
+    /// Why the check could not be completed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
 }
 
 pub(crate) async fn run(settings: &Settings, output: Output) -> Outcome<ExitCode> {
-    let mut endpoints = Vec::new();
-    for endpoint in settings.endpoints()? {
-        endpoints.push(examine(settings, endpoint).await?);
-    }
-    let Some(answering) = endpoints.iter().find(|endpoint| endpoint.latency_ms.is_some()) else {
-        for Endpoint { endpoint, problems, .. } in &endpoints {
-            say(&format!("{endpoint}: {}", problems.join("; ")));
-        }
-        return Ok(crate::failure::UNAVAILABLE.into());
-    };
-    let client = Client::connect(settings.client_config([answering.endpoint.clone()])?).await?;
-    let report = Report { prefix: client.prefix().to_owned(), denied: denied(&client).await?, endpoints };
-    let is_fine = report.denied.is_empty() && report.endpoints.iter().all(|endpoint| endpoint.problems.is_empty());
+    let mut report = Report::default();
+    let result = fill(&mut report, settings).await;
+    report.error = result.as_ref().err().map(|failure| failure.why.clone());
     if output.json {
         json(&report)?;
-    } else {
+    } else if result.is_ok() {
         show(&report, output)?;
     }
+    if report.endpoints.iter().all(|endpoint| endpoint.latency_ms.is_none()) {
+        for Endpoint { endpoint, problems, .. } in &report.endpoints {
+            say(&format!("{endpoint}: {}", problems.join("; ")));
+        }
+    }
+    result?;
+    let is_fine = report.denied.is_empty() && report.endpoints.iter().all(|endpoint| endpoint.problems.is_empty());
     Ok(ExitCode::from(u8::from(!is_fine)))
+}
+
+/// Adds the findings to the report, until one step fails.
+async fn fill(report: &mut Report, settings: &Settings) -> Outcome<()> {
+    report.prefix = settings.connect(Connect::Lazy).await?.prefix().to_owned();
+    for endpoint in settings.endpoints()? {
+        report.endpoints.push(examine(settings, endpoint).await?);
+    }
+    let answering = report.endpoints.iter().find(|endpoint| endpoint.latency_ms.is_some());
+    let answering = answering.ok_or_else(|| Failure::new(failure::UNAVAILABLE, "no endpoint answers"))?;
+    let client = Client::connect(settings.client_config([answering.endpoint.clone()])?).await?;
+    report.denied = denied(&client).await?;
+    Ok(())
 }
 
 fn show(report: &Report, output: Output) -> Outcome<()> {

@@ -1,22 +1,22 @@
 //! `gocore-etcd lock` and `gocore-etcd lead`: a command that runs only while the lock or leadership is held.
 
 use std::ffi::OsString;
-use std::os::unix::process::ExitStatusExt;
-use std::process::{ExitCode, ExitStatus};
+use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
 use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock, LossReason};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, Failure, Outcome, say};
-use crate::guardian::{Guardian, Options, Program};
-use crate::settings::duration;
-use crate::signals::Signals;
+use crate::guardian::{Options, Program};
+use crate::settings::{Connect, RETRY_INTERVAL, duration};
+use crate::supervisor::{Held, Supervisor, Verdict};
 
-/// The pause after a failed campaign, or after the place in the queue for a lock was lost.
-const PAUSE: Duration = Duration::from_secs(1);
+/// After the timeout of a lock, how long etcd gets to show that it is available.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long a lock is held without renewals, and how the command ends.
+/// How long etcd is waited for, how long a lock is held without renewals, and how the command ends.
 #[derive(Args)]
 pub(crate) struct Times {
     /// How long after a crash or a lost network others can go on [default: 30s for a lock, 15s for an election]
@@ -25,6 +25,11 @@ pub(crate) struct Times {
     /// How long the command gets between SIGTERM and SIGKILL, at most half of the TTL [default: a third of the TTL]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     grace: Option<Duration>,
+    /// If etcd is unavailable at the start, wait for it instead of exiting with 69
+    #[arg(long)]
+    wait_for_etcd: bool,
+    #[arg(skip = Instant::now())]
+    started_at: Instant,
 }
 
 impl Times {
@@ -32,6 +37,16 @@ impl Times {
         let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default);
         // etcd counts whole seconds.
         Duration::from_secs((ttl.as_secs() + u64::from(ttl.subsec_nanos() > 0)).max(1))
+    }
+
+    /// When `timeout` is over. Waiting for etcd counts, an ordinary connect does not.
+    fn deadline(&self, timeout: Option<Duration>) -> Option<Instant> {
+        let start = if self.wait_for_etcd { self.started_at } else { Instant::now() };
+        start.checked_add(timeout.filter(|timeout| !timeout.is_zero())?)
+    }
+
+    fn connect(&self, timeout: Option<Duration>) -> Connect {
+        if self.wait_for_etcd { Connect::Wait(self.deadline(timeout)) } else { Connect::Now }
     }
 
     /// The guardian's options.
@@ -90,50 +105,60 @@ impl LockArguments {
         self.times.options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
     }
 
-    pub(crate) async fn run(
-        self,
-        client: &Client,
-        guardian: &mut Guardian,
-        signals: &mut Signals,
-    ) -> Outcome<ExitCode> {
-        let Self { name, times, timeout, command } = self;
-        let ttl = times.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL);
-        let lock = signals.limit(acquire(client, &name, ttl, timeout)).await?;
+    pub(crate) fn connect(&self) -> Connect {
+        self.times.connect(self.timeout)
+    }
+
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+        let lock = supervisor.limit(self.acquire(client)).await?;
+        let Self { name, command, .. } = self;
         let variable = ("GOCORE_ETCD_LOCK_TOKEN".to_owned(), Some(lock.token().to_string()));
-        let program = Program { command, variables: vec![variable], log: None };
-        match while_held(&lock, ttl, program, guardian, signals).await? {
-            Some(status) => Ok(exit_code(status)),
-            None => Err(Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(lock.loss_reason())))),
+        match supervisor.run(Program { command, variables: vec![variable], log: None }, &lock).await? {
+            Verdict::Lost { .. } => {
+                Err(Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(lock.loss_reason()))))
+            }
+            verdict => Ok(verdict.exit_code()),
+        }
+    }
+
+    /// Waits for the lock, at most until the timeout.
+    async fn acquire(&self, client: &Client) -> Outcome<Lock> {
+        let (name, ttl) = (self.name.as_str(), self.times.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL));
+        let taken = |why: String| Failure::new(failure::TAKEN, format!("the lock {name} is taken{why}"));
+        if self.timeout == Some(Duration::ZERO) {
+            return client.try_lock(name, ttl).await?.ok_or_else(|| taken(String::new()));
+        }
+        let wait = async {
+            let mut waits_for_etcd = self.times.wait_for_etcd;
+            loop {
+                match client.lock(name, ttl).await {
+                    // The place in the queue is lost once etcd was away for longer than the TTL. It may still be away.
+                    Err(error) if error.kind() == ErrorKind::Lost || waits_for_etcd && error.is_retryable() => {
+                        waits_for_etcd = true;
+                        say(&format!("trying again: {error}"));
+                        sleep(RETRY_INTERVAL).await;
+                    }
+                    result => return Ok(result?),
+                }
+            }
+        };
+        let Some((deadline, limit)) = self.times.deadline(self.timeout).zip(self.timeout) else { return wait.await };
+        match timeout_at(deadline, wait).await {
+            Ok(result) => result,
+            Err(_) if is_available(client).await => Err(taken(format!(", also after {limit:?}"))),
+            Err(_) => {
+                let why = format!("the lock {name} was not acquired within {limit:?}: etcd does not answer");
+                Err(Failure::new(failure::UNAVAILABLE, why))
+            }
         }
     }
 }
 
-/// Waits for the lock, at most for `timeout`.
-async fn acquire(client: &Client, name: &str, ttl: Duration, timeout: Option<Duration>) -> Outcome<Lock> {
-    let taken = |why: String| Failure::new(failure::TAKEN, format!("the lock {name} is taken{why}"));
-    if timeout == Some(Duration::ZERO) {
-        return client.try_lock(name, ttl).await?.ok_or_else(|| taken(String::new()));
-    }
-    let wait = async {
-        let mut was_queued = false;
-        loop {
-            match client.lock(name, ttl).await {
-                // The place in the queue is lost once etcd was away for longer than the TTL. It may still be away.
-                Err(error) if error.kind() == ErrorKind::Lost || was_queued && error.is_retryable() => {
-                    was_queued = true;
-                    say(&format!("trying again: {error}"));
-                    tokio::time::sleep(PAUSE).await;
-                }
-                result => return result,
-            }
-        }
-    };
-    match timeout {
-        None => Ok(wait.await?),
-        Some(limit) => match tokio::time::timeout(limit, wait).await {
-            Ok(result) => Ok(result?),
-            Err(_) => Err(taken(format!(", also after {limit:?}"))),
-        },
+/// Whether etcd answers a read. A refusal is an answer too.
+async fn is_available(client: &Client) -> bool {
+    match timeout(PROBE_TIMEOUT, client.kv().get(client.key([".gocore", "probe"]))).await {
+        Ok(Err(error)) => !matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded),
+        answer => answer.is_ok(),
     }
 }
 
@@ -142,94 +167,61 @@ impl LeadArguments {
         self.times.options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
     }
 
-    pub(crate) async fn run(
-        self,
-        client: &Client,
-        guardian: &mut Guardian,
-        signals: &mut Signals,
-    ) -> Outcome<ExitCode> {
+    pub(crate) fn connect(&self) -> Connect {
+        self.times.connect(None)
+    }
+
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
         let Self { name, id, times, command } = self;
         let ttl = times.ttl(gocore_etcd_core::election::DEFAULT_ELECTION_TTL);
         loop {
             let campaign = async { Ok(client.campaign(&name, &id, ttl).await) };
-            let leadership = match signals.limit(campaign).await? {
+            let leadership = match supervisor.limit(campaign).await? {
                 Ok(leadership) => leadership,
                 Err(error) if error.is_retryable() || error.kind() == ErrorKind::Lost => {
                     say(&format!("trying again: {error}"));
                     let pause = async {
-                        tokio::time::sleep(PAUSE).await;
+                        sleep(RETRY_INTERVAL).await;
                         Ok(())
                     };
-                    signals.limit(pause).await?;
+                    supervisor.limit(pause).await?;
                     continue;
                 }
                 Err(error) => return Err(error.into()),
             };
             let variable = ("GOCORE_ETCD_LEADER_TOKEN".to_owned(), Some(leadership.token().to_string()));
             let program = Program { command: command.clone(), variables: vec![variable], log: None };
-            if let Some(status) = while_held(&leadership, ttl, program, guardian, signals).await? {
-                return Ok(exit_code(status));
+            let verdict = supervisor.run(program, &leadership).await?;
+            let Verdict::Lost { is_stopping } = verdict else { return Ok(verdict.exit_code()) };
+            let why = format!(
+                "the leadership of {name} was lost, so the command was ended: {}",
+                why(leadership.loss_reason())
+            );
+            if is_stopping {
+                return Err(Failure::new(failure::LOST, why));
             }
-            let why = why(leadership.loss_reason());
-            say(&format!("the leadership of {name} was lost, so the command was ended: {why}"));
+            say(&why);
         }
     }
 }
 
-/// A lock or a leadership.
-trait Held {
-    fn remaining(&self) -> Duration;
-    fn lost(&self) -> impl Future<Output = ()>;
-}
-
 impl Held for Lock {
-    fn remaining(&self) -> Duration {
-        Lock::remaining(self)
+    fn remaining(&self) -> Option<Duration> {
+        Some(Lock::remaining(self))
     }
 
-    fn lost(&self) -> impl Future<Output = ()> {
-        Lock::lost(self)
+    async fn lost(&self) {
+        Lock::lost(self).await;
     }
 }
 
 impl Held for Leadership {
-    fn remaining(&self) -> Duration {
-        Leadership::remaining(self)
+    fn remaining(&self) -> Option<Duration> {
+        Some(Leadership::remaining(self))
     }
 
-    fn lost(&self) -> impl Future<Output = ()> {
-        Leadership::lost(self)
-    }
-}
-
-/// Runs a command and returns when no process of it is left, with an error too. So `held` can be dropped then, which
-/// releases it. Returns the command's status. None if it was ended because of the lock.
-async fn while_held(
-    held: &impl Held,
-    ttl: Duration,
-    program: Program,
-    guardian: &mut Guardian,
-    signals: &mut Signals,
-) -> Outcome<Option<ExitStatus>> {
-    guardian.start(program, Some(held.remaining())).await?;
-    // Several times between two renewals, so that the guardian never takes a renewed lock for an overdue one.
-    let mut tell = tokio::time::interval(ttl / 12);
-    let mut lost = std::pin::pin!(held.lost());
-    let mut is_lost = false;
-    loop {
-        tokio::select! {
-            biased;
-            () = &mut lost, if !is_lost => {
-                is_lost = true;
-                guardian.kill().await?;
-            }
-            end = guardian.ended() => {
-                let end = end?;
-                return Ok((!end.lost).then_some(end.status));
-            }
-            signal = signals.next() => guardian.signal(signal).await?,
-            _ = tell.tick(), if !is_lost => guardian.held_for(held.remaining()).await?,
-        }
+    async fn lost(&self) {
+        Leadership::lost(self).await;
     }
 }
 
@@ -238,10 +230,4 @@ fn why(reason: Option<LossReason>) -> &'static str {
         Some(LossReason::Deleted) => "its key was deleted",
         _ => "etcd did not confirm its renewals in time",
     }
-}
-
-/// The exit code of a command, as a shell gives it.
-pub(crate) fn exit_code(status: ExitStatus) -> ExitCode {
-    let code = status.code().or(status.signal().map(|signal| 128 + signal)).unwrap_or(failure::OTHER.into());
-    (code as u8).into()
 }

@@ -1,6 +1,7 @@
 //! How this program ends when something goes wrong: one line on standard error, and an exit code.
 
-use std::process::ExitCode;
+use std::os::unix::process::ExitStatusExt;
+use std::process::{ExitCode, ExitStatus};
 
 use gocore_etcd_core::{Error, ErrorKind};
 
@@ -60,6 +61,11 @@ impl From<Error> for Failure {
         };
         Self::new(code, error.to_string())
     }
+}
+
+/// The exit code of a process, as a shell gives it.
+pub(crate) fn code_of(status: ExitStatus) -> u8 {
+    status.code().or(status.signal().map(|signal| 128 + signal)).map_or(OTHER, |code| code as u8)
 }
 
 /// Prints one line on standard error.

@@ -3,6 +3,7 @@
 //! # Layout
 //! - `settings`: the connection, from flags and etcdctl's variables
 //! - `failure`: the exit codes, and the one line that says what went wrong; `output`: tables and JSON
+//! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
 //! - `guardian`: runs a command and ends all its processes, also if this program is killed
 //! - the other modules: one command each
 
@@ -14,12 +15,15 @@ mod exclusive;
 mod failure;
 mod guardian;
 mod http;
+#[cfg(target_os = "linux")]
+mod init;
 mod leader;
 mod locks;
 mod output;
 mod register;
 mod settings;
 mod signals;
+mod supervisor;
 mod test_server;
 
 use std::process::ExitCode;
@@ -31,7 +35,8 @@ use gocore_etcd_core::Client;
 
 use crate::failure::{Failure, Outcome};
 use crate::output::Output;
-use crate::settings::Settings;
+use crate::settings::{Connect, Settings};
+use crate::supervisor::Supervisor;
 
 /// How long to wait for etcd at the end.
 const CLOSE: Duration = Duration::from_secs(5);
@@ -87,25 +92,33 @@ fn main() -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return failure::of_usage(&error),
     };
-    run(arguments).unwrap_or_else(|failure| failure.report())
+    signals::end_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
 }
 
 fn run(arguments: Arguments) -> Outcome<ExitCode> {
     let Arguments { settings, json, command } = arguments;
     let output = Output { json };
-    // A guardian is forked while there is only one thread.
+    // Forks happen while there is only one thread.
+    #[cfg(target_os = "linux")]
+    init::fork_if_first()?;
     match command {
         Command::Lock(arguments) => {
             let forked = guardian::Forked::new(arguments.options()?)?;
-            guarded(&settings, forked, async |client, guardian, signals| arguments.run(client, guardian, signals).await)
+            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+                arguments.run(client, supervisor).await
+            })
         }
         Command::Lead(arguments) => {
             let forked = guardian::Forked::new(arguments.options()?)?;
-            guarded(&settings, forked, async |client, guardian, signals| arguments.run(client, guardian, signals).await)
+            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+                arguments.run(client, supervisor).await
+            })
         }
         Command::Register(arguments) => {
             let forked = guardian::Forked::new(arguments.options())?;
-            guarded(&settings, forked, async |client, guardian, signals| arguments.run(client, guardian, signals).await)
+            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+                arguments.run(client, supervisor).await
+            })
         }
         Command::TestServer(arguments) => {
             let prepared = arguments.prepare()?;
@@ -141,7 +154,7 @@ fn done((): ()) -> ExitCode {
 fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitCode>) -> Outcome<ExitCode> {
     settings.log();
     block_on(async {
-        let client = settings.connect().await?;
+        let client = settings.connect(Connect::Now).await?;
         work(&client).await
     })
 }
@@ -150,16 +163,16 @@ fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitC
 /// what is left.
 fn guarded(
     settings: &Settings,
+    connect: Connect,
     forked: guardian::Forked,
-    work: impl AsyncFnOnce(&Client, &mut guardian::Guardian, &mut signals::Signals) -> Outcome<ExitCode>,
+    work: impl AsyncFnOnce(&Client, &mut Supervisor) -> Outcome<ExitCode>,
 ) -> Outcome<ExitCode> {
     settings.log();
     block_on(async {
-        let mut guardian = forked.connect()?;
-        let mut signals = signals::Signals::receive()?;
-        let client = signals.limit(settings.connect()).await?;
-        let result = work(&client, &mut guardian, &mut signals).await;
-        guardian.finish().await;
+        let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;
+        let client = supervisor.limit(settings.connect(connect)).await?;
+        let result = work(&client, &mut supervisor).await;
+        supervisor.finish().await;
         // After an error, such as a lock that was lost while etcd is away, there is probably nothing to release.
         let limit = if result.is_ok() { CLOSE } else { CLOSE_AFTER_ERROR };
         // A signal does not end this early, because others would then wait for the TTL.

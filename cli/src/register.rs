@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::ffi::OsString;
 use std::future::pending;
-use std::pin::pin;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -12,19 +11,16 @@ use clap::Args;
 use gocore_etcd_core::{Client, Descriptor, ErrorKind, RegisterOptions, Registration, RegistrationState};
 use http::Uri;
 
-use crate::exclusive::exit_code;
 use crate::failure::{Outcome, say};
-use crate::guardian::{Guardian, Options, Program};
+use crate::guardian::{Options, Program};
 use crate::http::get;
-use crate::settings::duration;
-use crate::signals::Signals;
+use crate::settings::{Connect, RETRY_INTERVAL, duration};
+use crate::supervisor::{Held, Supervisor};
 
 /// How often a check is repeated while the instance is not registered, so that a service is found soon after its start.
 const SOON: Duration = Duration::from_millis(500);
 /// How many checks in a row must fail before the instance is deregistered. One may fail because the machine is busy.
 const FAILURES: u32 = 2;
-/// How long a deregistration may delay a signal.
-const DEREGISTER: Duration = Duration::from_secs(2);
 
 /// Register an instance of a service while a command runs
 #[derive(Args)]
@@ -54,6 +50,12 @@ pub(crate) struct Arguments {
     /// How long processes that the command leaves behind get between SIGTERM and SIGKILL
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s")]
     grace: Duration,
+    /// If etcd is unavailable at the start, wait for it instead of exiting with 69
+    #[arg(long)]
+    wait_for_etcd: bool,
+    /// Start the command at once, and register the instance as soon as etcd answers
+    #[arg(long, conflicts_with = "wait_for_etcd")]
+    lazy: bool,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -77,48 +79,60 @@ impl Arguments {
         Options { grace: self.grace, remove: None }
     }
 
-    pub(crate) async fn run(
-        self,
-        client: &Client,
-        guardian: &mut Guardian,
-        signals: &mut Signals,
-    ) -> Outcome<ExitCode> {
+    pub(crate) fn connect(&self) -> Connect {
+        match (self.lazy, self.wait_for_etcd) {
+            (true, _) => Connect::Lazy,
+            (_, true) => Connect::Wait(None),
+            _ => Connect::Now,
+        }
+    }
+
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
         let metadata: BTreeMap<_, _> = self.metadata.into_iter().collect();
         let instance = Descriptor { name: self.name, id: self.id, address: self.address, metadata };
         let id = instance.id.clone();
-        let register = async {
-            if self.check.is_none() {
-                return Ok(client.register(instance, self.ttl).await?);
+        let registering = async {
+            if self.check.is_none() && !self.lazy {
+                return register(client, instance, self.ttl, self.wait_for_etcd).await;
             }
             let registration = client.register_in_background(instance, self.ttl, RegisterOptions::default())?;
-            // It has not begun yet, so nothing is sent before the first check has passed.
-            registration.pause().await?;
+            if self.check.is_some() {
+                // It has not begun yet, so nothing is sent before the first check has passed.
+                registration.pause().await?;
+            }
             Ok(registration)
         };
-        let registration = signals.limit(register).await?;
+        let registration = supervisor.limit(registering).await?;
         tokio::spawn(tell_conflict(registration.changes(), id.clone()));
-        guardian.start(Program { command: self.command, ..Program::default() }, None).await?;
-        let mut checks = pin!(async {
+        let checks = async {
             match self.check {
                 Some(uri) => follow_checks(&uri, self.check_interval, &registration, &id).await,
                 None => pending().await,
             }
-        });
-        let mut is_ending = false;
-        loop {
-            tokio::select! {
-                biased;
-                end = guardian.ended() => return Ok(exit_code(end?.status)),
-                signal = signals.next() => {
-                    if matches!(signal, libc::SIGINT | libc::SIGTERM) && !std::mem::replace(&mut is_ending, true) {
-                        // If etcd is away, this continues in the background.
-                        let _ = tokio::time::timeout(DEREGISTER, registration.deregister()).await;
-                    }
-                    guardian.signal(signal).await?;
-                }
-                never = &mut checks, if !is_ending => match never {},
-            }
+        };
+        let program = Program { command: self.command, ..Program::default() };
+        tokio::select! {
+            verdict = supervisor.run(program, &registration) => Ok(verdict?.exit_code()),
+            never = checks => match never {},
         }
+    }
+}
+
+impl Held for Registration {
+    async fn withdraw(&self) {
+        // If it fails, closing the client reports that.
+        let _ = self.deregister().await;
+    }
+}
+
+/// Registers the instance. With `wait_for_etcd`, tries again while etcd is unavailable.
+async fn register(client: &Client, instance: Descriptor, ttl: Duration, wait_for_etcd: bool) -> Outcome<Registration> {
+    loop {
+        match client.register(instance.clone(), ttl).await {
+            Err(error) if wait_for_etcd && error.is_retryable() => say(&format!("trying again: {error}")),
+            result => return Ok(result?),
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
@@ -128,6 +142,9 @@ async fn follow_checks(uri: &Uri, interval: Duration, registration: &Registratio
     let (mut failures, mut is_paused) = (0, true);
     loop {
         let result = check(uri).await;
+        if registration.state() == RegistrationState::Deregistered {
+            return pending().await;
+        }
         failures = if result.is_ok() { 0 } else { failures + 1 };
         let changed = match result {
             Ok(()) if is_paused => {
@@ -144,6 +161,7 @@ async fn follow_checks(uri: &Uri, interval: Duration, registration: &Registratio
         match changed {
             // `tell_conflict` says so.
             Err(error) if error.kind() == ErrorKind::Conflict => {}
+            Err(error) if error.kind() == ErrorKind::Closed => return pending().await,
             Err(error) => say(&format!("trying again: {error}")),
             Ok(()) => {}
         }

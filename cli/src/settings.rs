@@ -5,9 +5,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
+use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
+use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, Failure, Outcome, say};
+
+/// The pause before etcd is tried again.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Variables of etcdctl that would change how it connects, and that have no equal here.
 const UNSUPPORTED: [&str; 4] = [
@@ -17,12 +21,23 @@ const UNSUPPORTED: [&str; 4] = [
     "ETCDCTL_AUTH_JWT_TOKEN",
 ];
 
+/// What happens if etcd is unavailable at the start.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Connect {
+    /// An error, after the dial timeout.
+    Now,
+    /// Further tries, until the deadline if there is one.
+    Wait(Option<Instant>),
+    /// The client connects in the background.
+    Lazy,
+}
+
 #[derive(Args)]
 #[command(next_help_heading = "Connection")]
 pub(crate) struct Settings {
-    /// The members of the cluster, separated by commas [$ETCDCTL_ENDPOINTS, else 127.0.0.1:2379]
+    /// The members of the cluster, separated by commas; may be repeated [$ETCDCTL_ENDPOINTS, else 127.0.0.1:2379]
     #[arg(long, global = true, value_name = "HOST:PORT")]
-    endpoints: Option<String>,
+    endpoints: Vec<String>,
     /// The authorities that etcd's certificate is checked against [$ETCDCTL_CACERT]
     #[arg(long, global = true, value_name = "FILE")]
     cacert: Option<PathBuf>,
@@ -60,8 +75,29 @@ impl Settings {
         tracing_subscriber::fmt().with_max_level(level).with_writer(std::io::stderr).with_ansi(false).init();
     }
 
-    pub(crate) async fn connect(&self) -> Outcome<Client> {
-        Ok(Client::connect(self.client_config(self.endpoints()?)?).await?)
+    pub(crate) async fn connect(&self, how: Connect) -> Outcome<Client> {
+        let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, Connect::Lazy));
+        let Connect::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
+        let mut last = None;
+        let tries = async {
+            loop {
+                match Client::connect(config.clone()).await {
+                    Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
+                        if last.is_none() {
+                            say(&format!("waiting for etcd: {error}"));
+                        }
+                        last = Some(error);
+                        sleep(RETRY_INTERVAL).await;
+                    }
+                    result => return Ok(result?),
+                }
+            }
+        };
+        let Some(deadline) = deadline else { return tries.await };
+        timeout_at(deadline, tries).await.unwrap_or_else(|_| {
+            let cause = last.map_or(String::new(), |error| format!(": {error}"));
+            Err(Failure::new(failure::UNAVAILABLE, format!("etcd has not answered within the timeout{cause}")))
+        })
     }
 
     /// Whether the connection to this endpoint is encrypted.
@@ -71,14 +107,15 @@ impl Settings {
 
     /// The endpoints, one by one.
     pub(crate) fn endpoints(&self) -> Outcome<Vec<String>> {
-        let endpoints = given(self.endpoints.clone(), "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
+        let flags = (!self.endpoints.is_empty()).then(|| endpoint_flags().join(","));
+        let endpoints = given(flags, "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
         let endpoints = endpoints.split([',', ';']).map(|endpoint| endpoint.trim().to_owned());
         Ok(endpoints.filter(|endpoint| !endpoint.is_empty()).collect())
     }
 
     pub(crate) fn client_config(&self, endpoints: impl IntoIterator<Item = String>) -> Outcome<ClientConfig> {
         for name in UNSUPPORTED {
-            if variable(name)?.is_some_and(|value| value != "false") {
+            if variable(name)?.is_some_and(|value| !is_false(&value)) {
                 return Err(usage(format!("{name} is set, and gocore-etcd has no such setting: unset it")));
             }
         }
@@ -109,7 +146,7 @@ impl Settings {
         let mut tls = TlsConfig::new();
         let files =
             (file(&self.cacert, "ETCDCTL_CACERT")?, file(&self.cert, "ETCDCTL_CERT")?, file(&self.key, "ETCDCTL_KEY")?);
-        let must_encrypt = variable("ETCDCTL_INSECURE_TRANSPORT")?.is_some_and(|value| value == "false");
+        let must_encrypt = variable("ETCDCTL_INSECURE_TRANSPORT")?.is_some_and(|value| is_false(&value));
         let wanted = must_encrypt || matches!(files, (Some(_), ..) | (_, Some(_), _) | (.., Some(_)));
         if let Some(ca) = files.0 {
             tls = tls.ca(ca);
@@ -145,6 +182,25 @@ impl Settings {
             None => Err(usage(format!("the password of the user {name} is missing: set $ETCDCTL_PASSWORD"))),
         }
     }
+}
+
+/// The values of all `--endpoints`. clap drops those before the subcommand if there are others after it.
+fn endpoint_flags() -> Vec<String> {
+    let mut words =
+        env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).take_while(|word| word != "--");
+    let mut values = Vec::new();
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--endpoints" => values.extend(words.next()),
+            word => values.extend(word.strip_prefix("--endpoints=").map(str::to_owned)),
+        }
+    }
+    values
+}
+
+/// The spellings that etcdctl reads as false.
+fn is_false(value: &str) -> bool {
+    matches!(value, "0" | "f" | "F" | "false" | "False" | "FALSE")
 }
 
 /// Parses `5s` and `1m30s`; a number alone is in seconds.

@@ -1,20 +1,36 @@
 //! The signals that end this program or are passed on to its command.
 
 use std::future::poll_fn;
+use std::mem::MaybeUninit;
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::failure::{self, Failure, Outcome};
 
-const PASSED_ON: [i32; 6] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
+pub(crate) const PASSED_ON: [i32; 6] =
+    [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
+
+/// Whether this program has received SIGINT.
+static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+
+extern "C" fn note_interrupt(_: i32) {
+    IS_INTERRUPTED.store(true, Ordering::Relaxed);
+}
 
 /// Receives signals. Those that this program was started with as ignored, as `nohup` does with SIGHUP, stay ignored.
 pub(crate) struct Signals(Vec<(i32, Signal)>);
 
 impl Signals {
-    /// Must be called within the runtime.
+    /// Must be called once, within the runtime.
     pub(crate) fn receive() -> Outcome<Self> {
+        if !is_ignored(libc::SIGINT) {
+            // tokio's handler also calls the one before it. `next` is too late if the command has exited first.
+            // SAFETY: the handler only sets an atomic flag.
+            unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
+        }
         let listen = |number: i32| signal(SignalKind::from_raw(number)).map(|signal| (number, signal));
         let signals: Result<_, _> = PASSED_ON.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
         signals.map(Self).map_err(|error| Failure::new(failure::OTHER, format!("signals: {error}")))
@@ -36,8 +52,9 @@ impl Signals {
     /// Ends `work` at a signal, with the exit code of a program that the signal has ended.
     pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
         tokio::select! {
-            result = work => result,
+            biased;
             signal = self.next() => Err(ended_by(signal)),
+            result = work => result,
         }
     }
 }
@@ -47,8 +64,50 @@ pub(crate) fn ended_by(signal: i32) -> Failure {
     Failure::new(128 + signal as u8, "")
 }
 
+/// After Ctrl-C, ends this program by SIGINT, because a shell goes on with its script after an exit code. Otherwise returns
+/// the exit code, also that of a command which has handled SIGINT and exited in its own way.
+pub(crate) fn end_if_interrupted(code: ExitCode) -> ExitCode {
+    let is_not_handled = [128 + libc::SIGINT as u8, failure::LOST].map(ExitCode::from).contains(&code);
+    if is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed) {
+        // SAFETY: plain system calls.
+        unsafe {
+            libc::signal(libc::SIGINT, libc::SIG_DFL);
+            libc::raise(libc::SIGINT);
+        }
+    }
+    code
+}
+
+pub(crate) fn set_of(signals: impl IntoIterator<Item = i32>) -> libc::sigset_t {
+    let mut set = MaybeUninit::zeroed();
+    // SAFETY: the pointer is valid, and `sigemptyset` initializes the set.
+    unsafe {
+        libc::sigemptyset(set.as_mut_ptr());
+        for signal in signals {
+            libc::sigaddset(set.as_mut_ptr(), signal);
+        }
+        set.assume_init()
+    }
+}
+
+/// Changes the signal mask of this thread and returns the previous one. Async-signal-safe.
+pub(crate) fn set_mask(how: i32, set: &libc::sigset_t) -> libc::sigset_t {
+    let mut before = set_of([]);
+    // SAFETY: the pointers are valid.
+    unsafe { libc::pthread_sigmask(how, set, &raw mut before) };
+    before
+}
+
+/// Blocks all signals in this thread and returns the previous mask.
+pub(crate) fn block_all() -> libc::sigset_t {
+    let mut all = set_of([]);
+    // SAFETY: the pointer is valid.
+    unsafe { libc::sigfillset(&raw mut all) };
+    set_mask(libc::SIG_SETMASK, &all)
+}
+
 fn is_ignored(signal: i32) -> bool {
-    let mut action = std::mem::MaybeUninit::<libc::sigaction>::zeroed();
+    let mut action = MaybeUninit::<libc::sigaction>::zeroed();
     // SAFETY: without a new action the call only reads, and all zeros are a valid action.
     let action = unsafe {
         libc::sigaction(signal, std::ptr::null(), action.as_mut_ptr());

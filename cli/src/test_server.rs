@@ -16,11 +16,11 @@ use tokio::net::TcpSocket;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::exclusive::exit_code;
 use crate::failure::{self, Failure, Outcome};
 use crate::guardian::{Forked, Guardian, Options, Program};
 use crate::output::{Output, print};
 use crate::signals::{Signals, ended_by};
+use crate::supervisor::{Supervisor, Verdict};
 
 /// How long etcd may take to start on a busy machine.
 const START: Duration = Duration::from_secs(60);
@@ -72,7 +72,7 @@ impl Prepared {
         let result = match (started, self.command) {
             (Err(failure), _) => Err(failure),
             (Ok((address, _ports)), Some((forked, command))) => {
-                with_command(&mut server, forked.connect()?, command, &address, &mut signals).await
+                with_command(&mut server, Supervisor::new(forked, signals)?, command, &address).await
             }
             (Ok((address, _ports)), None) => until_input_ends(&mut server, &address, output, &mut signals).await,
         };
@@ -155,7 +155,7 @@ async fn start(
     };
     tokio::select! {
         answers = signals.limit(answers) => answers?,
-        end = server.ended() => return Err(ended(end.map(drop), directory)),
+        end = server.ended() => return Err(ended(end, directory)),
     }
     Ok((client.to_string(), ports))
 }
@@ -163,25 +163,19 @@ async fn start(
 /// Runs the command, and ends it if the server ends.
 async fn with_command(
     server: &mut Guardian,
-    mut guardian: Guardian,
+    mut supervisor: Supervisor,
     command: Vec<OsString>,
     address: &str,
-    signals: &mut Signals,
 ) -> Outcome<ExitCode> {
     // Users, certificates and other settings are for another etcd.
     let others = variables("ETCDCTL_").map(|name| (name, None));
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
-    guardian.start(Program { command, variables, log: None }, None).await?;
-    loop {
-        tokio::select! {
-            end = guardian.ended() => return Ok(exit_code(end?.status)),
-            end = server.ended() => {
-                guardian.finish().await;
-                return Err(end.map_or_else(|failure| failure, |_| failed("it has ended, so the command was ended too")));
-            }
-            signal = signals.next() => guardian.signal(signal).await?,
-        }
-    }
+    let result = tokio::select! {
+        verdict = supervisor.run(Program { command, variables, log: None }, &()) => verdict.map(Verdict::exit_code),
+        end = server.ended() => Err(end.err().unwrap_or_else(|| failed("it has ended, so the command was ended too"))),
+    };
+    supervisor.finish().await;
+    result
 }
 
 async fn until_input_ends(

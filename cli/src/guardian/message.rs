@@ -26,10 +26,12 @@ pub(super) enum Order {
     Kill,
 }
 
-/// The answer to each [`Order::Start`], when no process is left.
+/// The answers to [`Order::Start`].
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Report {
-    /// The command's status, as `wait` returns it.
+    /// The command has exited. `Ended` follows.
+    Exited,
+    /// No process is left. The command's status, as `wait` returns it.
     Ended { status: i32, lost: bool },
     /// Why the command could not be started, and the exit code for that.
     NotStarted { code: u8, why: String },

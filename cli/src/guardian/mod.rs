@@ -3,9 +3,10 @@
 //! # Processes
 //! ```text
 //! gocore-etcd            holds the lock, tells the guardian until when
-//! └─ guardian            a fork; starts the command, signals and kills its processes
-//!    └─ the command
-//!       └─ …
+//! ├─ guardian            a fork; starts the command, signals and kills its processes
+//! │  └─ the command
+//! │     └─ …
+//! └─ witness             a fork; shows which signals were sent to the whole process group
 //! ```
 //! The guardian needs no runtime and no network. It knows until when the lock is held, so it kills the processes in time
 //! even if `gocore-etcd` was killed, was stopped with Ctrl-Z, or hangs. The other way round, `gocore-etcd` kills the
@@ -15,16 +16,21 @@
 //! daemons are found too, which have left the session and process group of the command.
 //!
 //! The command stays in the process group of `gocore-etcd`, so that it can read from the terminal, and Ctrl-C and Ctrl-Z
-//! reach it. The guardian is in this group too and blocks all signals: a signal that is pending there was sent to the
-//! whole group, so the command has received it and must not get it again.
+//! reach it. The guardian leaves this group. So a signal that reaches the witness and not the guardian was sent to the
+//! group, and a command that is still in the group must not get it again.
 
 mod message;
 mod plan;
+mod relay;
 mod serve;
+mod spawn;
 mod tree;
+mod witness;
 
 use std::io;
+use std::os::fd::RawFd;
 use std::os::unix::net::UnixStream;
+use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -34,7 +40,11 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 
 pub(crate) use self::message::Program;
 use self::message::{Order, Report};
+use self::witness::Witness;
 use crate::failure::{self, Failure, Outcome};
+
+/// The files that this program opens before it forks get the lowest free numbers, which are below this one.
+const MAX_OWN_FD: RawFd = 1024;
 
 /// How the guardian ends processes.
 #[derive(Clone, Debug, Default)]
@@ -49,30 +59,38 @@ pub(crate) struct Options {
 pub(crate) struct Forked(UnixStream);
 
 /// How a command ended.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub(crate) status: ExitStatus,
     /// Whether the guardian ended it, because the lock was lost or about to end.
     pub(crate) lost: bool,
 }
 
+/// What has become of a command.
+#[derive(Debug)]
+pub(crate) enum Progress {
+    /// The command has exited. Other processes of it may be left.
+    Exited,
+    /// No process is left.
+    Ended(End),
+}
+
 impl Forked {
-    /// Forks the guardian. This process must have only one thread.
+    /// Forks the guardian and the witness. This process must have only one thread.
     pub(crate) fn new(options: Options) -> Outcome<Self> {
         let forked = (|| {
             let (ours, theirs) = UnixStream::pair()?;
+            let (witness, questions) = Witness::pair()?;
             tree::adopt_orphans()?;
-            // SAFETY: there is only one thread, so the child may do everything that this process may.
-            match unsafe { libc::fork() } {
-                -1 => Err(io::Error::last_os_error()),
-                0 => {
-                    drop(ours);
-                    serve::serve(theirs, options)
-                }
-                _ => Ok(Self(ours)),
+            if is_child_of_fork()? {
+                serve::serve(theirs, witness, options);
             }
+            if is_child_of_fork()? {
+                witness::serve(questions);
+            }
+            Ok(Self(ours))
         })();
-        forked.map_err(|error| failed(&error))
+        forked.map_err(|error: io::Error| failed(&error))
     }
 
     /// Connects to the guardian. Must be called within the runtime.
@@ -110,23 +128,28 @@ impl Guardian {
         self.order(&Order::Kill).await
     }
 
-    /// Waits until the command and all its processes have ended.
+    /// Waits for the next report on the command.
     ///
     /// # Errors
     /// If the command could not be started, with the exit codes of a shell.
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn ended(&mut self) -> Outcome<End> {
+    pub(crate) async fn progress(&mut self) -> Outcome<Progress> {
         // An error is the end too: the connection is reset if the guardian was killed before it had read all orders.
         let line = self.reports.next_line().await.ok().flatten();
         let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(died()) };
         match report {
-            Report::Ended { status, lost } => {
-                Ok(End { status: std::os::unix::process::ExitStatusExt::from_raw(status), lost })
-            }
+            Report::Exited => Ok(Progress::Exited),
+            Report::Ended { status, lost } => Ok(Progress::Ended(End { status: ExitStatus::from_raw(status), lost })),
             Report::NotStarted { code, why } => Err(Failure::new(code, why)),
         }
+    }
+
+    /// Waits until no process is left. Errors and cancel safety are those of [`Guardian::progress`].
+    pub(crate) async fn ended(&mut self) -> Outcome<()> {
+        while let Progress::Exited = self.progress().await? {}
+        Ok(())
     }
 
     /// Kills what still runs, and waits until the guardian has removed its directory and ended.
@@ -139,6 +162,27 @@ impl Guardian {
         let mut line = serde_json::to_vec(order).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
         line.push(b'\n');
         self.orders.write_all(&line).await.map_err(|_| died())
+    }
+}
+
+fn is_child_of_fork() -> io::Result<bool> {
+    // SAFETY: there is only one thread, so the child may do everything that this process may.
+    match unsafe { libc::fork() } {
+        -1 => Err(io::Error::last_os_error()),
+        pid => Ok(pid == 0),
+    }
+}
+
+/// In a fork: closes the files that `gocore-etcd` has opened itself, such as its connection to another guardian. Those
+/// that it was started with are meant for the command; they lack the flag `FD_CLOEXEC`.
+fn close_ours(except: &[RawFd]) {
+    for fd in (3..MAX_OWN_FD).filter(|fd| !except.contains(fd)) {
+        // SAFETY: plain system calls. Nothing in this process uses or drops these descriptors after the fork.
+        unsafe {
+            if libc::fcntl(fd, libc::F_GETFD) == libc::FD_CLOEXEC {
+                libc::close(fd);
+            }
+        }
     }
 }
 

@@ -1,19 +1,23 @@
 //! The guardian's own process.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
-use std::mem::MaybeUninit;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
-use std::process::{self, Command, Stdio};
+use std::os::unix::process::parent_id;
+use std::process;
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use super::message::{Order, Program, Report};
+use super::message::{Order, Report};
 use super::plan::{self, Plan, Step};
+use super::relay::{Group, Relay, SAME_SIGNAL, Target};
+use super::spawn::Spawner;
+use super::witness::Witness;
 use super::{Options, tree};
+use crate::signals::{PASSED_ON, block_all, set_of};
 
 /// Timers stop while the machine is suspended, so the clock is compared at least this often.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
@@ -22,6 +26,10 @@ enum Event {
     Order(Order),
     /// `gocore-etcd` has ended, or wants no more.
     Closed,
+    /// This process has received a signal.
+    Signal(i32),
+    /// [`SAME_SIGNAL`] has passed since this signal was received at this time.
+    SignalSettled(i32, u64),
     /// A process has ended, with this status.
     Ended(i32, i32),
     /// No process is left.
@@ -40,9 +48,10 @@ struct Running {
 }
 
 /// Obeys the orders until the connection is closed.
-pub(super) fn serve(socket: UnixStream, options: Options) -> ! {
-    close_ours(socket.as_raw_fd());
-    let mask = block_signals();
+pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> ! {
+    let mask = block_all();
+    super::close_ours(&[socket.as_raw_fd(), witness.0.as_raw_fd()]);
+    let spawner = Spawner { mask, group: leave_group(), witness: Arc::new(witness) };
     // Otherwise the status of a command would be lost if this program was started with SIGCHLD ignored.
     // SAFETY: plain system call, without a handler.
     unsafe { libc::signal(libc::SIGCHLD, libc::SIG_DFL) };
@@ -51,12 +60,33 @@ pub(super) fn serve(socket: UnixStream, options: Options) -> ! {
     let served = socket.try_clone().map(|orders| {
         let reader = events.clone();
         thread::spawn(move || read(orders, &reader));
-        obey(&inbox, &events, &socket, &options, &mask);
+        if spawner.group.is_some() {
+            let receiver = events.clone();
+            thread::spawn(move || receive_signals(&receiver));
+        }
+        obey(&inbox, &events, &socket, &options, &spawner);
     });
     if let Some(directory) = &options.remove {
         let _ = fs::remove_dir_all(directory);
     }
     process::exit(i32::from(served.is_err()))
+}
+
+/// Leaves the process group and returns its id. Stays if a command could not join it again.
+fn leave_group() -> Option<i32> {
+    // SAFETY: plain system calls.
+    unsafe { Some(libc::getpgrp()).filter(|group| *group > 0 && libc::setpgid(0, 0) == 0) }
+}
+
+fn receive_signals(events: &Sender<Event>) {
+    let mut signal = 0;
+    // SAFETY: the pointers are valid.
+    while unsafe { libc::sigwait(&set_of(PASSED_ON), &raw mut signal) } == 0 {
+        let received_at = plan::now();
+        let _ = events.send(Event::Signal(signal));
+        thread::sleep(SAME_SIGNAL);
+        let _ = events.send(Event::SignalSettled(signal, received_at));
+    }
 }
 
 fn read(orders: UnixStream, events: &Sender<Event>) {
@@ -74,8 +104,9 @@ fn obey(
     events: &Sender<Event>,
     mut socket: &UnixStream,
     options: &Options,
-    mask: &libc::sigset_t,
+    spawner: &Spawner,
 ) {
+    let (parent, mut relay) = (parent_id(), Relay::default());
     let mut running: Option<Running> = None;
     let mut is_closed = false;
     let mut report = |report: &Report| {
@@ -90,14 +121,14 @@ fn obey(
             Err(RecvTimeoutError::Disconnected) => return,
         };
         match (event, running.as_mut()) {
-            (Event::Order(Order::Start { program, held_until }), _) => match start(&program, mask) {
+            (Event::Order(Order::Start { program, held_until }), _) => match spawner.start(&program) {
                 Ok(pid) => {
                     let plan = Plan::new(options.grace, held_until);
                     running = Some(Running { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_PAUSE });
                     let reaper = events.clone();
                     thread::spawn(move || reap(&reaper));
                 }
-                Err(error) => report(&not_started(&program, &error)),
+                Err(not_started) => report(&not_started),
             },
             (Event::Closed, running) => {
                 is_closed = true;
@@ -113,10 +144,18 @@ fn obey(
                 running.status = status;
                 running.pid = 0;
                 running.plan.command_ended(plan::now());
+                report(&Report::Exited);
             }
             (Event::Order(Order::HeldUntil(until)), Some(running)) => running.plan.hold_until(until),
             (Event::Order(Order::Kill), Some(running)) => running.plan.kill(plan::now()),
-            (Event::Order(Order::Signal(signal)), Some(running)) => pass_on(signal, running.pid),
+            (Event::Order(Order::Signal(signal)), Some(running)) if running.pid != 0 => {
+                pass_on(signal, running.pid, spawner, &mut relay);
+            }
+            (Event::Signal(signal), _) => relay.received(signal),
+            // `gocore-etcd` decides what a signal means.
+            (Event::SignalSettled(signal, at), _) if relay.is_missed(signal, at) && parent_id() == parent => {
+                tree::send(parent as i32, signal);
+            }
             _ => {}
         }
     }
@@ -146,51 +185,6 @@ fn act(running: &mut Running) -> Duration {
     }
 }
 
-fn start(program: &Program, mask: &libc::sigset_t) -> io::Result<i32> {
-    let (name, arguments) = program.command.split_first().ok_or(io::ErrorKind::NotFound)?;
-    let mut command = Command::new(name);
-    command.args(arguments);
-    for (name, value) in &program.variables {
-        match value {
-            Some(value) => command.env(name, value),
-            None => command.env_remove(name),
-        };
-    }
-    if let Some(path) = &program.log {
-        let log = OpenOptions::new().create(true).append(true).open(path)?;
-        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).process_group(0);
-    }
-    let mask = *mask;
-    let parent = process::id();
-    // SAFETY: the closure calls async-signal-safe functions only and allocates nothing.
-    unsafe {
-        command.pre_exec(move || {
-            #[cfg(target_os = "linux")]
-            if libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) != 0 {
-                return Err(io::Error::last_os_error());
-            }
-            // The guardian may have died before prctl took effect.
-            if libc::getppid() as u32 != parent {
-                libc::_exit(1);
-            }
-            match libc::pthread_sigmask(libc::SIG_SETMASK, &raw const mask, std::ptr::null_mut()) {
-                0 => Ok(()),
-                error => Err(io::Error::from_raw_os_error(error)),
-            }
-        });
-    }
-    command.spawn().map(|child| child.id() as i32)
-}
-
-/// The exit codes are those of a shell.
-fn not_started(program: &Program, error: &io::Error) -> Report {
-    let name = program.command.first().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    match error.kind() {
-        io::ErrorKind::NotFound => Report::NotStarted { code: 127, why: format!("{name}: command not found") },
-        _ => Report::NotStarted { code: 126, why: format!("{name}: cannot be started: {error}") },
-    }
-}
-
 /// Waits for all child processes, orphans included, until there is none.
 fn reap(events: &Sender<Event>) {
     loop {
@@ -208,50 +202,22 @@ fn reap(events: &Sender<Event>) {
     }
 }
 
-/// Closes the files that `gocore-etcd` has opened itself, such as its connection to another guardian. Those that it was
-/// started with are meant for the command; they lack the flag `FD_CLOEXEC`.
-fn close_ours(socket: RawFd) {
-    let open = fs::read_dir("/dev/fd").into_iter().flatten().flatten();
-    let open: Vec<RawFd> = open.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    for fd in open.into_iter().filter(|fd| *fd > 2 && *fd != socket) {
-        // SAFETY: plain system calls. Nothing in this process uses these descriptors after the fork.
-        unsafe {
-            if libc::fcntl(fd, libc::F_GETFD) & libc::FD_CLOEXEC != 0 {
-                libc::close(fd);
-            }
-        }
-    }
-}
-
-/// Blocks all signals in this process and returns the mask from before, which the command gets.
-fn block_signals() -> libc::sigset_t {
-    let (mut all, mut before) = (MaybeUninit::zeroed(), MaybeUninit::zeroed());
-    // SAFETY: the pointers are valid, and all zeros are a valid set.
-    unsafe {
-        libc::sigfillset(all.as_mut_ptr());
-        libc::pthread_sigmask(libc::SIG_SETMASK, all.as_ptr(), before.as_mut_ptr());
-        before.assume_init()
-    }
-}
-
-/// Sends a signal to the command, unless the command has ended or has received the signal with its group.
-fn pass_on(signal: i32, command: i32) {
-    if !was_sent_to_group(signal) && command != 0 {
-        tree::send(command, signal);
-    }
-}
-
-/// Whether the signal is also pending here, and therefore has reached the whole process group. Takes it.
-fn was_sent_to_group(signal: i32) -> bool {
-    let (mut pending, mut one, mut taken) = (MaybeUninit::zeroed(), MaybeUninit::zeroed(), 0);
-    // SAFETY: the pointers are valid, and all zeros are a valid set. `sigwait` returns at once for a pending signal.
-    unsafe {
-        libc::sigpending(pending.as_mut_ptr());
-        if libc::sigismember(pending.as_ptr(), signal) != 1 {
-            return false;
-        }
-        libc::sigemptyset(one.as_mut_ptr());
-        libc::sigaddset(one.as_mut_ptr(), signal);
-        libc::sigwait(one.as_ptr(), &raw mut taken) == 0
+/// Sends a signal to the command, unless it has received the signal with its group.
+fn pass_on(signal: i32, command: i32, spawner: &Spawner, relay: &mut Relay) {
+    // SAFETY: plain system call.
+    let group = match unsafe { libc::getpgid(command) } {
+        group if group == command => Group::Own,
+        group if Some(group) == spawner.group => Group::Ours,
+        _ => Group::Other,
+    };
+    let target = match relay.pass_on(signal, spawner.witness.take(signal), group, plan::now()) {
+        Target::Nobody => return,
+        Target::Command => command,
+        Target::Group => -command,
+    };
+    tree::send(target, signal);
+    if matches!(signal, libc::SIGINT | libc::SIGTERM) {
+        // A stopped process cannot exit. One outside our group is stopped when it reads from the terminal.
+        tree::send(target, libc::SIGCONT);
     }
 }

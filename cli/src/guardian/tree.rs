@@ -10,6 +10,10 @@ use std::time::Duration;
 pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(2);
 /// How often to try. After that, only processes of another user are left, which cannot be killed.
 const TRIES: u32 = 10;
+/// No process has a higher id (`PID_MAX_LIMIT` of Linux).
+const MAX_PID: i32 = 1 << 22;
+/// How many process ids after our own are tried first.
+const NEAR_PIDS: i32 = 1 << 16;
 
 /// Makes this process the parent of every process below it whose own parent has ended.
 pub(super) fn adopt_orphans() -> io::Result<()> {
@@ -24,12 +28,12 @@ pub(super) fn adopt_orphans() -> io::Result<()> {
 /// Sends a signal to all processes below this one. Those that have ended in the meantime, or that run as another user,
 /// do not get it. Returns all of them.
 pub(super) fn signal_all(signal: i32) -> Vec<i32> {
-    let found = below(std::process::id() as i32, &parents());
+    let found = descendants();
     found.iter().for_each(|pid| send(*pid, signal));
     found
 }
 
-/// Sends a signal to one process, which must be a child that was not waited for, or one of its descendants.
+/// Sends a signal to one process, or to a process group if `pid` is negative.
 pub(super) fn send(pid: i32, signal: i32) {
     // SAFETY: plain system call.
     unsafe { libc::kill(pid, signal) };
@@ -41,10 +45,33 @@ pub(super) fn kill_all() {
         signal_all(libc::SIGKILL);
         // SAFETY: plain system call; no status is wanted.
         while unsafe { libc::waitpid(-1, std::ptr::null_mut(), libc::WNOHANG) } > 0 {}
-        if below(std::process::id() as i32, &parents()).is_empty() {
+        if descendants().is_empty() {
             return;
         }
         thread::sleep(FIRST_PAUSE * 2_u32.pow(tried));
+    }
+}
+
+/// The processes below this one. Without a list of the machine's processes, as in a chroot without /proc, only the
+/// children: when they are killed, their children become ours.
+fn descendants() -> Vec<i32> {
+    let own = std::process::id() as i32;
+    if let Some(parents) = parents() {
+        return below(own, &parents);
+    }
+    if !has_child(libc::P_ALL, 0) {
+        return Vec::new();
+    }
+    let children = |from: i32, to: i32| (from..=to).filter(|pid| has_child(libc::P_PID, *pid)).collect::<Vec<_>>();
+    // Trying all ids takes about a second.
+    Some(children(own + 1, own + NEAR_PIDS)).filter(|near| !near.is_empty()).unwrap_or_else(|| children(1, MAX_PID))
+}
+
+fn has_child(kind: libc::idtype_t, pid: i32) -> bool {
+    let mut info = std::mem::MaybeUninit::zeroed();
+    // SAFETY: the pointer is valid. With these flags, the call neither waits nor reaps.
+    unsafe {
+        libc::waitid(kind, pid as libc::id_t, info.as_mut_ptr(), libc::WEXITED | libc::WNOHANG | libc::WNOWAIT) == 0
     }
 }
 
@@ -65,8 +92,12 @@ fn below(root: i32, parents: &[(i32, i32)]) -> Vec<i32> {
 
 /// Every process of the machine, with its parent.
 #[cfg(target_os = "linux")]
-fn parents() -> Vec<(i32, i32)> {
-    let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+fn parents() -> Option<Vec<(i32, i32)>> {
+    // The /proc of another PID namespace has other ids for the same processes.
+    if std::fs::read_link("/proc/self").ok()?.to_str()?.parse() != Ok(std::process::id()) {
+        return None;
+    }
+    let processes = std::fs::read_dir("/proc").ok()?.flatten();
     let with_parent = |entry: std::fs::DirEntry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
         let stat = std::fs::read(entry.path().join("stat")).ok()?;
@@ -75,17 +106,17 @@ fn parents() -> Vec<(i32, i32)> {
         let parent = std::str::from_utf8(&stat[after_name..]).ok()?.split_ascii_whitespace().nth(1)?.parse().ok()?;
         Some((pid, parent))
     };
-    processes.filter_map(with_parent).collect()
+    Some(processes.filter_map(with_parent).collect())
 }
 
 #[cfg(not(target_os = "linux"))]
-fn parents() -> Vec<(i32, i32)> {
+fn parents() -> Option<Vec<(i32, i32)>> {
     use std::io::Read;
     use std::process::{Command, Stdio};
 
     let mut ps = Command::new("ps");
     ps.args(["-axo", "pid=,ppid="]).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let Ok(mut ps) = ps.spawn() else { return Vec::new() };
+    let mut ps = ps.spawn().ok()?;
     let mut text = String::new();
     let _ = ps.stdout.take().map(|mut out| out.read_to_string(&mut text));
     // This fails if the guardian's thread that waits for all child processes was faster.
@@ -94,7 +125,7 @@ fn parents() -> Vec<(i32, i32)> {
         let mut numbers = line.split_ascii_whitespace().map(str::parse);
         Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
     };
-    text.lines().filter_map(line).filter(|(pid, _)| *pid != ps.id() as i32).collect()
+    Some(text.lines().filter_map(line).filter(|(pid, _)| *pid != ps.id() as i32).collect())
 }
 
 #[cfg(test)]

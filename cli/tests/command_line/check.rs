@@ -49,6 +49,7 @@ async fn missing_rights_are_named_and_a_wrong_password_is_77() {
     assert!(message.contains("trying again: "), "{message:?}");
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.ended().await.code(), Some(3));
-    let wrong = shell.set("ETCDCTL_PASSWORD", "a-secret").run(&["locks"]).await;
+    let wrong = shell.set("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
+    assert!(parsed(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::Range;
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::story::SOON;
 
-use crate::shell::{Job, Shell};
+use crate::shell::{Job, Shell, children};
 
 /// Starts a daemon that has left the session, says so, and waits. The daemon keeps standard output open.
 const WITH_DAEMON: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &) ; echo ready; sleep 1000 & wait";
@@ -67,8 +67,7 @@ async fn all_processes_end_when_gocore_etcd_or_its_guardian_is_killed() {
         let mut job = shell.start(&["lock", lock, "--", "sh", "-c", WITH_DAEMON]);
         assert_eq!(job.line().await, "ready");
         let pid = job.pid();
-        let guardian = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).unwrap();
-        Job::signal(if kill_guardian { guardian.trim().parse().unwrap() } else { pid }, libc::SIGKILL);
+        Job::signal(if kill_guardian { children(pid)[0] } else { pid }, libc::SIGKILL);
         job.silence().await;
         assert_eq!(job.ended().await.code(), kill_guardian.then_some(70));
     }
@@ -104,7 +103,7 @@ async fn signals_are_passed_on_once_and_the_lock_waits_for_the_end() {
     let script = "trap 'echo got' USR1; trap 'echo end; exit 3' TERM; sleep 1000 & echo ready; while :; do wait; done";
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", script]);
     assert_eq!(job.line().await, "ready");
-    // To the whole group, as the terminal sends SIGINT at Ctrl-C. SIGINT itself may be ignored while tests run.
+    // To the whole group, as the terminal sends SIGINT at Ctrl-C.
     Job::signal(-job.pid(), libc::SIGUSR1);
     assert_eq!(job.line().await, "got");
     // If it were passed on too, the command would get it before this.

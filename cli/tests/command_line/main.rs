@@ -7,5 +7,7 @@ mod reading;
 mod recipes;
 mod register;
 mod shell;
+mod signals;
 mod test_server;
+mod unavailable;
 mod usage;

@@ -30,6 +30,17 @@ async fn an_instance_is_registered_until_its_command_ends() {
 }
 
 #[tokio::test]
+async fn a_crashed_command_is_deregistered_before_its_other_processes_have_ended() {
+    let shell = Shell::open().await;
+    let script = "trap '' TERM; sleep 1000 & echo $!; exit 1";
+    let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--grace", "1h", "--", "sh", "-c", script]);
+    let left_behind = job.line().await.parse().unwrap();
+    until_registered(&shell, 0).await;
+    Job::signal(left_behind, libc::SIGKILL);
+    assert_eq!(job.ended().await.code(), Some(1));
+}
+
+#[tokio::test]
 async fn an_instance_is_registered_while_its_check_passes() {
     let shell = Shell::open().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -57,11 +57,16 @@ impl Shell {
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_gocore-etcd"));
+        self.command_in(&[], arguments)
+    }
+
+    fn command_in(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
+        let words = [wrapper, &[env!("CARGO_BIN_EXE_gocore-etcd")], arguments].concat();
+        let mut command = Command::new(words[0]);
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ETCDCTL_")) {
             command.env_remove(name);
         }
-        command.args(arguments).envs(self.variables.iter().cloned()).kill_on_drop(true);
+        command.args(&words[1..]).envs(self.variables.iter().cloned()).kill_on_drop(true);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }
@@ -79,8 +84,29 @@ impl Shell {
 
     /// Starts `gocore-etcd` in a process group of its own, as an interactive shell does.
     pub(crate) fn start(&self, arguments: &[&str]) -> Job {
-        Job::of(self.command(arguments).process_group(0).spawn().expect("it starts"))
+        self.start_in(&[], arguments)
     }
+
+    /// [`Shell::start`] through another program, such as `unshare`.
+    pub(crate) fn start_in(&self, wrapper: &[&str], arguments: &[&str]) -> Job {
+        let mut command = self.command_in(wrapper, arguments);
+        // SAFETY: `signal` is async-signal-safe.
+        unsafe {
+            // The tests may have been started in the background, or with nohup.
+            command.pre_exec(|| {
+                libc::signal(libc::SIGINT, libc::SIG_DFL);
+                libc::signal(libc::SIGHUP, libc::SIG_DFL);
+                Ok(())
+            });
+        }
+        Job::of(command.process_group(0).spawn().expect("it starts"))
+    }
+}
+
+/// The children of a process, the oldest first. Those of `gocore-etcd` are its guardian and its witness.
+pub(crate) fn children(pid: i32) -> Vec<i32> {
+    let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).expect("it runs");
+    children.split_whitespace().map(|child| child.parse().expect("a process id")).collect()
 }
 
 /// A command that runs.

@@ -35,6 +35,10 @@ async fn wrong_usage_is_one_line_and_64() {
 async fn a_variable_of_etcdctl_without_an_equal_is_named() {
     let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true");
     refused(&shell, &["locks"], 64, "ETCDCTL_INSECURE_SKIP_TLS_VERIFY").await;
+    for off in ["0", "false", "FALSE"] {
+        let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", off);
+        assert_eq!(shell.run(&["locks"]).await.code, 0, "{off}");
+    }
     let shell = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "soon");
     refused(&shell, &["locks"], 64, "ETCDCTL_DIAL_TIMEOUT").await;
 }

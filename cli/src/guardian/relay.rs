@@ -1,0 +1,97 @@
+//! Decides who gets a signal that is passed on. It does no I/O; the time is a parameter.
+//!
+//! The command should get each signal once. In doubt it gets it twice, which is better than never.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+/// Signals that reach `gocore-etcd` and the guardian within this time count as one.
+pub(super) const SAME_SIGNAL: Duration = Duration::from_millis(300);
+
+/// Who gets a signal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    /// The command has received it already.
+    Nobody,
+    Command,
+    /// The process group that the command leads.
+    Group,
+}
+
+/// The process group of the command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Group {
+    /// That of `gocore-etcd`.
+    Ours,
+    /// One that it has created, as `timeout` does.
+    Own,
+    Other,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Relay {
+    /// The signals that the guardian itself has received. It is outside the process group, so their sender picks
+    /// processes one by one, as `killall` does, and the witness proves nothing.
+    sent_by_pid: HashSet<i32>,
+    /// When each signal was last sent to the command.
+    passed_at: HashMap<i32, u64>,
+}
+
+impl Relay {
+    /// `gocore-etcd` has received a signal. `is_witnessed`: the witness has too.
+    pub(super) fn pass_on(&mut self, signal: i32, is_witnessed: bool, group: Group, now: u64) -> Target {
+        let target = match (is_witnessed && !self.sent_by_pid.contains(&signal), group) {
+            (true, Group::Ours) => return Target::Nobody,
+            (true, Group::Own) => Target::Group,
+            _ => Target::Command,
+        };
+        self.passed_at.insert(signal, now);
+        target
+    }
+
+    /// The guardian has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL`].
+    pub(super) fn received(&mut self, signal: i32) {
+        self.sent_by_pid.insert(signal);
+    }
+
+    /// Whether the command lacks the signal that the guardian has received at that time. Then it is sent to `gocore-etcd`.
+    pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
+        self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL.as_nanos() as u64) < received_at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TERM: i32 = libc::SIGTERM;
+    const SECOND: u64 = 1_000_000_000;
+
+    #[test]
+    fn a_signal_for_the_group_is_passed_on_only_to_a_command_that_has_left_it() {
+        for (group, target) in
+            [(Group::Ours, Target::Nobody), (Group::Own, Target::Group), (Group::Other, Target::Command)]
+        {
+            assert_eq!(Relay::default().pass_on(TERM, true, group, 0), target);
+            assert_eq!(Relay::default().pass_on(TERM, false, group, 0), Target::Command);
+        }
+    }
+
+    #[test]
+    fn a_signal_for_each_process_reaches_the_command_once_in_every_order() {
+        for (guardian_is_first, is_witnessed) in [(true, true), (true, false), (false, true), (false, false)] {
+            let mut relay = Relay::default();
+            if guardian_is_first {
+                relay.received(TERM);
+            }
+            let mut targets = vec![relay.pass_on(TERM, is_witnessed, Group::Ours, SECOND)];
+            relay.received(TERM);
+            if relay.is_missed(TERM, SECOND + 1) {
+                targets.push(relay.pass_on(TERM, !is_witnessed, Group::Ours, 2 * SECOND));
+            }
+            targets.retain(|target| *target != Target::Nobody);
+            assert_eq!(targets, [Target::Command], "{guardian_is_first} {is_witnessed}");
+            assert!(relay.is_missed(TERM, 3 * SECOND), "a later signal is another one");
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! A process that shows whether a signal was sent to the whole process group, as Ctrl-C is. The kernel does not say so.
+//!
+//! The witness is in the group and blocks all signals, so such a signal stays pending there. It reads the number of a
+//! signal, takes that signal, and answers whether it was pending.
+
+use std::io::{self, Read, Write};
+use std::mem::MaybeUninit;
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixStream;
+use std::time::Duration;
+
+use crate::signals::{PASSED_ON, block_all, set_of};
+
+/// A witness that was stopped must not delay the guardian for longer.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The guardian's connection to the witness.
+pub(super) struct Witness(pub(super) UnixStream);
+
+impl Witness {
+    /// This end, and the one for [`serve`].
+    pub(super) fn pair() -> io::Result<(Self, UnixStream)> {
+        let (ours, theirs) = UnixStream::pair()?;
+        ours.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        Ok((Self(ours), theirs))
+    }
+
+    /// Whether the witness has received the signal since the last question. False if it does not answer.
+    /// Async-signal-safe.
+    pub(super) fn take(&self, signal: i32) -> bool {
+        let (fd, mut byte) = (self.0.as_raw_fd(), signal as u8);
+        // SAFETY: plain system calls with one valid byte.
+        unsafe {
+            let is_answered = libc::send(fd, (&raw const byte).cast(), 1, libc::MSG_NOSIGNAL) == 1
+                && libc::recv(fd, (&raw mut byte).cast(), 1, 0) == 1;
+            if !is_answered {
+                // A late answer must not count for a later question.
+                libc::shutdown(fd, libc::SHUT_WR);
+            }
+            is_answered && byte == 1
+        }
+    }
+
+    /// Forgets the signals received so far. Async-signal-safe.
+    pub(super) fn clear(&self) {
+        for signal in PASSED_ON {
+            self.take(signal);
+        }
+    }
+}
+
+/// Answers until the guardian has exited.
+pub(super) fn serve(mut socket: UnixStream) -> ! {
+    block_all();
+    super::close_ours(&[socket.as_raw_fd()]);
+    let mut signal = [0];
+    while socket.read_exact(&mut signal).is_ok() && socket.write_all(&[take_pending(signal[0].into()).into()]).is_ok() {
+    }
+    std::process::exit(0)
+}
+
+fn take_pending(signal: i32) -> bool {
+    let (mut pending, mut taken) = (MaybeUninit::zeroed(), 0);
+    // SAFETY: the pointers are valid, and all zeros are a valid set. `sigwait` returns at once for a pending signal.
+    unsafe {
+        libc::sigpending(pending.as_mut_ptr());
+        libc::sigismember(pending.as_ptr(), signal) == 1 && libc::sigwait(&set_of([signal]), &raw mut taken) == 0
+    }
+}

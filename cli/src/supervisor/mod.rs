@@ -1,0 +1,115 @@
+//! Runs a command while something is held: a lock, a leadership, a registration.
+//!
+//! `state` decides, this file reports the events to it, and the [guardian](crate::guardian) signals the processes.
+
+mod state;
+
+use std::future::pending;
+use std::pin::pin;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+pub(crate) use self::state::Verdict;
+use self::state::{Action, Event, State};
+use crate::failure::Outcome;
+use crate::guardian::{Forked, Guardian, Program, Progress};
+use crate::signals::Signals;
+
+/// How long a withdrawal may delay a signal.
+const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
+/// The guardian gets the deadline several times between two renewals, so that it never takes a renewed lock for an overdue one.
+const UPDATES_PER_TTL: u32 = 12;
+const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// What a command runs under.
+pub(crate) trait Held {
+    /// For how long it is held without a further renewal. None if the command may outlive it.
+    fn remaining(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Ends when the command must be killed.
+    async fn lost(&self) {
+        pending().await
+    }
+
+    /// Called once: before SIGINT or SIGTERM is passed on, or when the command has exited. May be cancelled.
+    async fn withdraw(&self) {}
+}
+
+/// A command that needs nothing.
+impl Held for () {}
+
+/// Runs commands, one at a time, and receives the signals of this program.
+pub(crate) struct Supervisor {
+    guardian: Guardian,
+    signals: Signals,
+}
+
+impl Supervisor {
+    /// Must be called within the runtime.
+    pub(crate) fn new(forked: Forked, signals: Signals) -> Outcome<Self> {
+        Ok(Self { guardian: forked.connect()?, signals })
+    }
+
+    /// Waits for `work` while no command runs. A signal ends it with the failure that ends this program.
+    pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+        self.signals.limit(work).await
+    }
+
+    /// Runs a command and returns when no process of it is left, with an error too. So `held` can be released then.
+    ///
+    /// # Errors
+    /// The command could not be started, or the guardian was killed.
+    ///
+    /// # Cancel safety
+    /// The command goes on until [`Supervisor::finish`].
+    pub(crate) async fn run(&mut self, program: Program, held: &impl Held) -> Outcome<Verdict> {
+        let Self { guardian, signals } = self;
+        guardian.start(program, held.remaining()).await?;
+        let mut state = State::default();
+        let mut lost = pin!(held.lost());
+        let mut withdrawal = pin!(async { timeout(WITHDRAW_TIMEOUT, held.withdraw()).await });
+        let mut update = pin!(sleep(Duration::ZERO));
+        let (mut is_lost, mut is_withdrawing) = (false, false);
+        loop {
+            let event = tokio::select! {
+                biased;
+                () = &mut lost, if !is_lost => {
+                    is_lost = true;
+                    Event::Lost
+                }
+                // If etcd is unavailable, the withdrawal continues in the background.
+                _ = &mut withdrawal, if is_withdrawing => {
+                    is_withdrawing = false;
+                    Event::Withdrawn
+                }
+                signal = signals.next() => Event::Signal(signal),
+                progress = guardian.progress() => match progress? {
+                    Progress::Exited => Event::Exited,
+                    Progress::Ended(end) => Event::Ended(end),
+                },
+                () = &mut update, if !is_lost && held.remaining().is_some() => {
+                    let remaining = held.remaining().unwrap_or_default();
+                    guardian.held_for(remaining).await?;
+                    update.set(sleep((remaining / UPDATES_PER_TTL).max(MIN_UPDATE_INTERVAL)));
+                    continue;
+                }
+            };
+            for action in state.on(event) {
+                match action {
+                    Action::Withdraw => is_withdrawing = true,
+                    Action::PassOn(signal) => guardian.signal(signal).await?,
+                    Action::Kill => guardian.kill().await?,
+                    Action::Finish(verdict) => return Ok(verdict),
+                }
+            }
+        }
+    }
+
+    /// Kills what still runs, and waits for the guardian. Signals do not end this program afterwards either.
+    pub(crate) async fn finish(self) {
+        self.guardian.finish().await;
+    }
+}

@@ -1,0 +1,63 @@
+//! Every order of signals, loss and exit.
+
+use std::os::unix::process::ExitStatusExt;
+
+use super::*;
+
+const STOPS: [Event; 2] = [Event::Signal(libc::SIGINT), Event::Signal(libc::SIGTERM)];
+const EVENTS: [Event; 6] =
+    [STOPS[0], STOPS[1], Event::Signal(libc::SIGHUP), Event::Lost, Event::Withdrawn, Event::Exited];
+const MAX_EVENTS: usize = 6;
+
+fn replay(events: &[Event]) -> (State, Vec<Action>) {
+    let mut state = State::default();
+    let actions = events.iter().flat_map(|event| state.on(*event)).collect();
+    (state, actions)
+}
+
+/// Checks these events and all that can follow them. Returns the number of orders.
+fn explore(events: &mut Vec<Event>) -> usize {
+    check(events);
+    let is_withdrawing = replay(events).1.contains(&Action::Withdraw);
+    let mut orders = 1;
+    for event in EVENTS {
+        let is_possible = match event {
+            Event::Signal(_) => true,
+            Event::Withdrawn => is_withdrawing && !events.contains(&event),
+            _ => !events.contains(&event),
+        };
+        if is_possible && events.len() < MAX_EVENTS {
+            events.push(event);
+            orders += explore(events);
+            events.pop();
+        }
+    }
+    orders
+}
+
+fn check(events: &[Event]) {
+    let actions = replay(events).1;
+    let count = |wanted| actions.iter().filter(|action| **action == wanted).count();
+    let is_stopping = STOPS.iter().any(|stop| events.contains(stop));
+    let shutdown = events.iter().position(|event| STOPS.contains(event) || *event == Event::Exited);
+    assert_eq!(count(Action::Kill), usize::from(events.contains(&Event::Lost)), "a loss kills at once: {events:?}");
+    assert_eq!(count(Action::Withdraw), usize::from(shutdown.is_some()), "a stop or an exit withdraws: {events:?}");
+
+    // Each signal is passed on once and in order; those since the start of the shutdown only after the withdrawal.
+    let due = if events.contains(&Event::Withdrawn) { events } else { &events[..shutdown.unwrap_or(events.len())] };
+    let due = due.iter().filter_map(|event| if let Event::Signal(signal) = event { Some(*signal) } else { None });
+    let passed =
+        actions.iter().filter_map(|action| if let Action::PassOn(signal) = action { Some(*signal) } else { None });
+    assert!(due.eq(passed), "{events:?}: {actions:?}");
+
+    assert!(!actions.iter().any(|action| matches!(action, Action::Finish(_))), "processes are left: {events:?}");
+    let status = ExitStatus::from_raw(3 << 8);
+    for (lost, verdict) in [(false, Verdict::Exited(status)), (true, Verdict::Lost { is_stopping })] {
+        assert_eq!(replay(events).0.on(Event::Ended(End { status, lost })), [Action::Finish(verdict)], "{events:?}");
+    }
+}
+
+#[test]
+fn no_order_of_events_loses_a_signal_a_loss_or_a_stop() {
+    assert!(explore(&mut Vec::new()) > 10_000);
+}

@@ -1,0 +1,131 @@
+//! A command ends when it is told to, however the signal is sent and wherever `gocore-etcd` runs.
+
+use std::fs;
+use std::os::unix::process::ExitStatusExt;
+
+use gocore_etcd_tests::eventually;
+use gocore_etcd_tests::story::SOON;
+
+use crate::shell::{Job, Shell, children};
+
+const SLEEP: &str = "echo ready; exec sleep 1000";
+const CONTAINER: [&str; 4] = ["unshare", "-rpf", "--mount-proc", "--kill-child"];
+
+/// Whether this machine lets us create these namespaces.
+fn can_run(wrapper: &[&str]) -> bool {
+    let status = std::process::Command::new(wrapper[0]).args(&wrapper[1..]).arg("true").status();
+    let can = status.is_ok_and(|status| status.success());
+    if !can {
+        eprintln!("skipped: {wrapper:?} does not work here");
+    }
+    can
+}
+
+#[tokio::test]
+async fn ctrl_c_reaches_a_command_with_its_own_process_group() {
+    let shell = Shell::open().await;
+    // The shell does not pass SIGINT on to its child.
+    for wrapper in [&["timeout", "1000"][..], &["setsid"]] {
+        let script = ["sh", "-c", "sh -c 'echo ready; exec sleep 1000'; echo went on"];
+        let mut job = shell.start(&[&["lock", "a", "--"], wrapper, &script].concat());
+        assert_eq!(job.line().await, "ready");
+        Job::signal(-job.pid(), libc::SIGINT);
+        assert_eq!(job.silence().await, "", "{wrapper:?}");
+        job.ended().await;
+    }
+}
+
+#[tokio::test]
+async fn after_ctrl_c_the_program_ends_by_sigint_unless_the_command_has_handled_it() {
+    let shell = Shell::open().await;
+    let handled = "trap 'exit 3' INT; echo ready; while :; do sleep 0.1; done";
+    for command in [&["lock", "a"][..], &["lead", "a", "--id", "me"], &["register", "api", "one", "10.0.0.1:80"]] {
+        for (script, wanted) in [(SLEEP, (Some(libc::SIGINT), None)), (handled, (None, Some(3)))] {
+            let mut job = shell.start(&[command, &["--", "sh", "-c", script]].concat());
+            assert_eq!(job.line().await, "ready");
+            Job::signal(-job.pid(), libc::SIGINT);
+            let status = job.ended().await;
+            assert_eq!((status.signal(), status.code()), wanted, "{command:?}");
+            assert_eq!(shell.client.kv().list(shell.client.below([])).await.unwrap().kvs, [], "all is released first");
+        }
+    }
+    assert_eq!(shell.run(&["lock", "a", "--", "sh", "-c", "exit 130"]).await.code, 130);
+}
+
+#[tokio::test]
+async fn a_signal_for_each_process_of_the_program_reaches_the_command() {
+    let shell = Shell::open().await;
+    // 0 is `gocore-etcd`, 1 the guardian, 2 the witness.
+    for order in [&[0, 1, 2][..], &[2, 1, 0], &[2, 0, 1], &[1, 0], &[1]] {
+        for signal in [libc::SIGTERM, libc::SIGHUP] {
+            let mut job = shell.start(&["lock", "a", "--", "sh", "-c", SLEEP]);
+            assert_eq!(job.line().await, "ready");
+            let processes = [vec![job.pid()], children(job.pid())].concat();
+            for process in order {
+                // SAFETY: plain system call. The process may have exited, after an earlier one of these signals.
+                unsafe { libc::kill(processes[*process], signal) };
+            }
+            assert_eq!(job.ended().await.code(), Some(128 + signal), "{order:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_leader_that_loses_while_it_shuts_down_does_not_start_again() {
+    let shell = Shell::open().await;
+    let script = "trap 'echo asked' TERM; sleep 1000 & echo ready; while :; do wait; done";
+    let mut job = shell.start(&["lead", "boss", "--id", "me", "--", "sh", "-c", script]);
+    assert_eq!(job.line().await, "ready");
+    Job::signal(job.pid(), libc::SIGTERM);
+    assert_eq!(job.line().await, "asked");
+    shell.client.kv().delete(shell.client.below(["elections"])).await.unwrap();
+    assert_eq!(job.line().await, "");
+    assert_eq!(job.ended().await.code(), Some(76));
+}
+
+#[tokio::test]
+async fn a_lost_lock_ends_all_processes_without_a_usable_proc() {
+    let shell = Shell::open().await;
+    let hidden = ["unshare", "-rm", "sh", "-c", r#"mount -t tmpfs none /proc && exec "$@""#, "sh"];
+    // The second has the /proc of another PID namespace.
+    for wrapper in [&hidden[..], &["unshare", "-rpf", "--kill-child"]].into_iter().filter(|wrapper| can_run(wrapper)) {
+        let script = "(setsid sleep 1000 &); sh -c 'echo ready; sleep 1000; :'; :";
+        let mut job = shell.start_in(wrapper, &["lock", "a", "--", "sh", "-c", script]);
+        assert_eq!(job.line().await, "ready");
+        shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
+        job.silence().await;
+        assert_eq!(job.ended().await.code(), Some(76), "{wrapper:?}");
+    }
+}
+
+#[tokio::test]
+async fn as_process_1_it_ends_at_signals() {
+    if !can_run(&CONTAINER) {
+        return;
+    }
+    let shell = Shell::open().await;
+    for arguments in [&["leader", "boss", "--watch"][..], &["lock", "a", "--", "sh", "-c", SLEEP]] {
+        for signal in [libc::SIGTERM, libc::SIGINT] {
+            let mut job = shell.start_in(&CONTAINER, arguments);
+            job.line().await;
+            Job::signal(children(job.pid())[0], signal);
+            assert_eq!(job.ended().await.code(), Some(128 + signal), "{arguments:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn as_process_1_it_reaps_orphans() {
+    if !can_run(&CONTAINER) {
+        return;
+    }
+    let shell = Shell::open().await;
+    // A child that it has not started itself, as those of `docker exec` are.
+    let wrapper = [&CONTAINER[..], &["sh", "-c", r#"sleep 1000 & exec "$@""#, "sh"]].concat();
+    let mut job = shell.start_in(&wrapper, &["leader", "boss", "--watch"]);
+    job.line().await;
+    let orphan = children(children(job.pid())[0])[0];
+    Job::signal(orphan, libc::SIGKILL);
+    eventually(SOON, "it is reaped", async || (!fs::exists(format!("/proc/{orphan}")).unwrap()).then_some(())).await;
+    assert!(job.child.try_wait().unwrap().is_none());
+}

@@ -1,0 +1,74 @@
+//! What the commands do while etcd is unavailable.
+
+use std::time::Duration;
+
+use gocore_etcd_tests::eventually;
+use gocore_etcd_tests::story::SOON;
+use serde_json::Value;
+
+use crate::shell::{Job, Shell};
+
+#[tokio::test]
+async fn commands_wait_for_an_etcd_that_starts_later() {
+    let (shell, proxy) = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
+    proxy.cut();
+    let commands = [
+        &["lock", "a"][..],
+        &["lock", "b", "--timeout", "0"],
+        &["lead", "a", "--id", "me"],
+        &["register", "api", "one", "10.0.0.1:80"],
+        &["lock", "stopped"],
+    ];
+    let mut jobs =
+        Vec::from(commands.map(|it| shell.start(&[it, &["--wait-for-etcd", "--", "echo", "started"]].concat())));
+    for job in &mut jobs {
+        let message = job.message().await;
+        assert!(message.contains("waiting for etcd: "), "{message:?}");
+    }
+    let mut stopped = jobs.pop().unwrap();
+    Job::signal(stopped.pid(), libc::SIGTERM);
+    assert_eq!(stopped.ended().await.code(), Some(128 + 15));
+    let late = shell.run(&["lock", "c", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
+    assert_eq!((late.code, late.out.as_str()), (69, ""), "{late:?}");
+    proxy.pass();
+    for job in &mut jobs {
+        assert_eq!(job.line().await, "started");
+        assert_eq!(job.ended().await.code(), Some(0));
+    }
+}
+
+#[tokio::test]
+async fn a_lazy_service_starts_at_once_and_is_registered_later() {
+    let (shell, proxy) = Shell::open().await.behind_proxy();
+    proxy.cut();
+    let script = "echo ready; exec sleep 1000";
+    let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sh", "-c", script]);
+    assert_eq!(job.line().await, "ready");
+    proxy.pass();
+    eventually(SOON, "the instance", async || shell.client.discover("api").await.unwrap().instances.pop()).await;
+}
+
+#[tokio::test]
+async fn a_timeout_that_passes_while_etcd_does_not_answer_is_69() {
+    let (shell, proxy) = Shell::open().await.behind_proxy();
+    let _held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
+    let mut job = shell.start(&["lock", "a", "--timeout", "3", "--", "echo", "started"]);
+    let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
+    eventually(SOON, "it waits", queued).await;
+    proxy.black_hole();
+    assert_eq!(job.ended().await.code(), Some(69));
+}
+
+#[tokio::test]
+async fn a_check_that_fails_prints_json_with_every_endpoint() {
+    let (shell, first) = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
+    let (shell, second) = shell.behind_proxy();
+    first.cut();
+    second.cut();
+    let (first, second) = (first.endpoint(), second.endpoint());
+    let finished = shell.run(&["--endpoints", &first, "check", "--json", &format!("--endpoints={second}")]).await;
+    let report: Value = serde_json::from_str(&finished.out).unwrap();
+    assert_eq!((finished.code, report["error"].as_str()), (69, Some("no endpoint answers")));
+    assert_eq!([&report["endpoints"][0]["endpoint"], &report["endpoints"][1]["endpoint"]], [&first, &second]);
+    assert!(report["endpoints"][1]["problems"][0].is_string(), "{report}");
+}
