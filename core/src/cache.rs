@@ -1,35 +1,44 @@
 //! The last known state of services and configurations, in files of the client's `cache_dir`, so that a program can start
 //! while etcd is unavailable.
 //!
-//! There is one file for each range of keys. It holds keys and values as etcd has returned them, so everything that reads
-//! them from etcd can read them from a file too. `format` encodes and checks its content, and `file` reads and replaces
-//! it. `beginning` decides when a program begins with it.
+//! There is one file for each range of keys, and a second one for what a configuration manager has accepted. A file holds
+//! keys and values as etcd has returned them, so everything that reads them from etcd can read them from a file too.
+//! `format` encodes and checks its content, `file` reads and replaces it, and `writer` decides when. `fallback` decides
+//! when a program starts with it.
+//!
+//! A client also remembers etcd's newest answer about each range. Once it has one, that takes the place of the files, which
+//! may be older.
 
+use std::collections::{HashMap, HashSet};
 use std::fmt;
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::client_config::{Address, ClientConfig};
 use crate::error::{Error, ErrorKind};
-use crate::key_value::Snapshot;
 use crate::mutex::locked;
 use crate::tasks::Tasks;
-use crate::time::Deadline;
+use crate::time::{BootTime, Deadline};
 
-mod beginning;
+mod fallback;
 mod file;
 mod format;
+mod stamp;
+mod writer;
 
-pub(crate) use self::beginning::{Answer, Beginning, Cached};
+pub(crate) use self::fallback::{Answer, CacheFallback, Cached};
 use self::file::CacheFile;
-use self::format::Owner;
+use self::format::{Owner, checksum};
+pub(crate) use self::stamp::Stamp;
+pub(crate) use self::writer::State;
+use self::writer::Writer;
 
-/// How long a change waits for further ones, so that thousands of changes are few writes.
-const DELAY: Duration = Duration::from_secs(1);
-/// When a failed write is tried again, for example because the disk was full.
-const RETRY_DELAY: Duration = Duration::from_secs(60);
+/// How often the client looks whether its files still exist.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// With more ranges than this, the client forgets the state of those that nothing uses any more.
+const MAX_RANGES: usize = 1024;
 
 /// The cache of a client. Does nothing if the client has no `cache_dir`.
 #[derive(Clone, Debug, Default)]
@@ -44,6 +53,38 @@ struct Directory {
     tasks: Tasks,
     /// When etcd should have answered the first request without an answer. None after an answer.
     due: Mutex<Option<Deadline>>,
+    ranges: Mutex<Ranges>,
+}
+
+#[derive(Debug, Default)]
+struct Ranges {
+    by_prefix: HashMap<String, Arc<RangeState>>,
+    /// The checksums of the prefixes whose newest answer was forgotten.
+    forgotten: HashSet<u64>,
+}
+
+#[derive(Debug)]
+struct RangeState {
+    newest: Mutex<Newest>,
+    /// The file with etcd's last answer that could be read.
+    answered: Arc<Writer>,
+    /// The file with what a configuration manager has accepted last.
+    accepted: Arc<Writer>,
+}
+
+/// What this client knows about a range from etcd.
+#[derive(Clone, Debug, Default)]
+enum Newest {
+    #[default]
+    Nothing,
+    Answer {
+        state: State,
+        stamp: Stamp,
+        /// When it was last known to be the newest.
+        current_at: BootTime,
+    },
+    /// etcd has denied access, or its answer was forgotten. So the files must not be used.
+    Withheld,
 }
 
 impl Cache {
@@ -52,171 +93,153 @@ impl Cache {
         let mut endpoints: Vec<_> = addresses.iter().map(Address::to_string).collect();
         endpoints.sort();
         let user = config.credentials.as_ref().map_or("", |credentials| &credentials.name);
-        let cluster = format!("{user}@{}", endpoints.join(","));
-        // The program may change its directory later.
-        let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
-        let (is_lazy, tasks, due) = (config.lazy, tasks.clone(), Mutex::default());
-        Self(Some(Arc::new(Directory { path, cluster, is_lazy, tasks, due })))
+        let directory = Arc::new(Directory {
+            // The program may change its directory later.
+            path: std::path::absolute(path).unwrap_or_else(|_| path.clone()),
+            cluster: format!("{user}@{}", endpoints.join(",")),
+            is_lazy: config.lazy,
+            tasks: tasks.clone(),
+            due: Mutex::default(),
+            ranges: Mutex::default(),
+        });
+        tasks.spawn_cleanup(Arc::clone(&directory).replace_deleted_files());
+        Self(Some(directory))
     }
 
     /// The cache of all keys that begin with `prefix`.
     pub(crate) fn range(&self, prefix: &str) -> CachedRange {
-        self.file(prefix, false)
-    }
-
-    /// The same for a configuration manager, which keeps only what it has accepted.
-    pub(crate) fn managed_range(&self, prefix: &str) -> CachedRange {
-        self.file(prefix, true)
-    }
-
-    fn file(&self, prefix: &str, is_managed: bool) -> CachedRange {
-        CachedRange(self.0.as_ref().map(|directory| {
-            let owner = Owner { cluster: directory.cluster.clone(), prefix: prefix.to_owned(), is_managed };
-            let file = CacheFile::new(&directory.path, owner);
-            Arc::new(Inner { directory: Arc::clone(directory), file, writer: Mutex::default() })
+        CachedRange(self.0.as_ref().map(|directory| Handle {
+            directory: Arc::clone(directory),
+            range: directory.range(prefix),
+            is_managed: false,
         }))
     }
 }
 
-/// The cache of one range of keys. Clones share it.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct CachedRange(Option<Arc<Inner>>);
+impl Directory {
+    fn range(&self, prefix: &str) -> Arc<RangeState> {
+        let Ranges { by_prefix, forgotten } = &mut *locked(&self.ranges);
+        if let Some(range) = by_prefix.get(prefix) {
+            return Arc::clone(range);
+        }
+        if by_prefix.len() >= MAX_RANGES {
+            by_prefix.retain(|prefix, range| {
+                let is_used = Arc::strong_count(range) > 1 || range.writers().any(|writer| writer.is_running());
+                if !is_used && !matches!(*locked(&range.newest), Newest::Nothing) {
+                    forgotten.insert(checksum(prefix.as_bytes()));
+                }
+                is_used
+            });
+        }
+        let writer = |is_managed| {
+            let owner = Owner { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
+            Writer::new(CacheFile::new(&self.path, owner), self.tasks.clone())
+        };
+        let newest = if forgotten.remove(&checksum(prefix.as_bytes())) { Newest::Withheld } else { Newest::Nothing };
+        let range = RangeState { newest: Mutex::new(newest), answered: writer(false), accepted: writer(true) };
+        Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
+    }
 
-#[derive(Debug)]
-struct Inner {
+    /// Writes files again that somebody has deleted, for the last time when the client closes.
+    async fn replace_deleted_files(self: Arc<Self>) {
+        loop {
+            let is_closing = Deadline::after(CHECK_INTERVAL).limit(self.tasks.closing()).await.is_ok();
+            let ranges: Vec<_> = locked(&self.ranges).by_prefix.values().cloned().collect();
+            if !ranges.is_empty() {
+                let check = move || ranges.iter().flat_map(|range| range.writers()).for_each(Writer::write_if_missing);
+                if let Err(error) = tokio::task::spawn_blocking(check).await {
+                    tracing::debug!(%error, "the files of the cache could not be checked");
+                }
+            }
+            if is_closing {
+                return;
+            }
+        }
+    }
+}
+
+impl RangeState {
+    fn writers(&self) -> impl Iterator<Item = &Arc<Writer>> {
+        [&self.answered, &self.accepted].into_iter()
+    }
+}
+
+/// The cache of one range of keys. All of a client's handles for the same range share it.
+#[derive(Clone, Default)]
+pub(crate) struct CachedRange(Option<Handle>);
+
+#[derive(Clone, Debug)]
+struct Handle {
     directory: Arc<Directory>,
-    file: CacheFile,
-    writer: Mutex<Writer>,
+    range: Arc<RangeState>,
+    is_managed: bool,
 }
 
-#[derive(Debug, Default)]
-struct Writer {
-    next: Option<Step>,
-    is_running: bool,
-    /// Whether the last write failed, which is logged once.
-    has_failed: bool,
-}
-
-/// What to do with the file.
-#[derive(Clone)]
-enum Step {
-    Write(Arc<dyn Fn() -> Snapshot + Send + Sync>),
-    Remove,
-    Confirm,
-}
-
-impl fmt::Debug for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Write(_) => "Write",
-            Self::Remove => "Remove",
-            Self::Confirm => "Confirm",
-        })
+impl Handle {
+    fn writer(&self) -> &Arc<Writer> {
+        if self.is_managed { &self.range.accepted } else { &self.range.answered }
     }
 }
 
 impl CachedRange {
+    /// The same range for a configuration manager, which has a file of its own.
+    pub(crate) fn managed(&self) -> Self {
+        Self(self.0.clone().map(|handle| Handle { is_managed: true, ..handle }))
+    }
+
+    /// The same range with the file of those that are no configuration manager.
+    pub(crate) fn unmanaged(&self) -> Self {
+        Self(self.0.clone().map(|handle| Handle { is_managed: false, ..handle }))
+    }
+
     /// Whether states are kept at all.
     pub(crate) fn is_used(&self) -> bool {
         self.0.is_some()
     }
 
-    /// Keeps a state in place of the last one. Returns at once; `state` runs on a thread for disk I/O.
-    pub(crate) fn keep(&self, state: impl Fn() -> Snapshot + Send + Sync + 'static) {
-        self.next(|next| *next = Some(Step::Write(Arc::new(state))));
+    /// Remembers an answer of etcd, unless a newer one is known. From now on, this client starts nothing with an older state.
+    pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
+        let Some(handle) = &self.0 else { return };
+        let mut newest = locked(&handle.range.newest);
+        if !matches!(&*newest, Newest::Answer { stamp: known, .. } if !stamp.supersedes(known)) {
+            *newest = Newest::Answer { state: state.clone(), stamp, current_at: stamp.received_at };
+        }
     }
 
-    /// Nothing is stored in etcd any more, or the user may not read it.
-    pub(crate) fn remove(&self) {
-        self.next(|next| *next = Some(Step::Remove));
+    /// Writes a state to the file, unless that has a newer one. Returns at once.
+    pub(crate) fn keep(&self, stamp: Stamp, state: State) {
+        if let Some(handle) = &self.0 {
+            handle.writer().keep(stamp, state);
+        }
     }
 
-    /// Removes the file if etcd has refused to show the keys: then nobody may begin with them.
+    /// Removes the files if etcd has refused to show the keys: then nobody may start with them.
     pub(crate) fn refused(&self, error: &Error) {
-        if error.kind() == ErrorKind::PermissionDenied {
-            self.remove();
+        if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
+            *locked(&handle.range.newest) = Newest::Withheld;
+            handle.range.writers().for_each(Writer::remove);
         }
     }
 
-    /// The state was the newest until now. Call this when the connection is lost.
-    pub(crate) fn confirm(&self) {
-        self.next(|next| {
-            next.get_or_insert(Step::Confirm);
-        });
-    }
-
-    /// What to begin with if etcd does not answer.
-    pub(crate) fn begin(&self) -> Beginning {
-        Beginning::new(self.clone())
-    }
-
-    fn next(&self, set: impl FnOnce(&mut Option<Step>)) {
-        let Some(inner) = &self.0 else { return };
-        let mut writer = locked(&inner.writer);
-        set(&mut writer.next);
-        if !std::mem::replace(&mut writer.is_running, true) {
-            inner.directory.tasks.spawn_cleanup(Arc::clone(inner).run());
+    /// The state that was kept last was still the newest `age` ago. Call this when a watch loses its connection or ends.
+    pub(crate) fn confirm(&self, age: Duration) {
+        let Some(handle) = &self.0 else { return };
+        let at = BootTime::now().minus(age);
+        if let Newest::Answer { current_at, .. } = &mut *locked(&handle.range.newest) {
+            *current_at = at.max(*current_at);
         }
+        handle.writer().confirm(at);
+    }
+
+    /// What to start with if etcd does not answer.
+    pub(crate) fn fallback(&self) -> CacheFallback {
+        CacheFallback::new(self.0.clone())
     }
 }
 
-impl Inner {
-    /// Writes until there is nothing left to do. When the client closes, it writes at once.
-    async fn run(self: Arc<Self>) {
-        let mut delay = DELAY;
-        loop {
-            let mut step = self.next_after(delay).await;
-            // A Go program saves by deleting all keys in one request and writing the new ones in the next.
-            if let Some(Step::Remove) = step {
-                step = self.next_after(DELAY).await.filter(|next| !matches!(next, Step::Confirm)).or(step);
-            }
-            let Some(step) = step else {
-                let mut writer = locked(&self.writer);
-                if writer.next.is_none() {
-                    writer.is_running = false;
-                    return;
-                }
-                continue;
-            };
-            let (inner, now) = (Arc::clone(&self), step.clone());
-            let applied = tokio::task::spawn_blocking(move || inner.apply(&now)).await;
-            let applied = applied.unwrap_or_else(|error| Err(io::Error::other(error)));
-            delay = if applied.is_ok() { DELAY } else { RETRY_DELAY };
-            let may_succeed = applied.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::FileTooLarge);
-            if may_succeed && !self.directory.tasks.is_closing() {
-                let next = &mut locked(&self.writer).next;
-                // The file has an older state, which must not be confirmed.
-                if let None | Some(Step::Confirm) = next {
-                    *next = Some(step);
-                }
-            }
-            self.report(applied);
-        }
-    }
-
-    async fn next_after(&self, delay: Duration) -> Option<Step> {
-        tokio::select! {
-            () = tokio::time::sleep(delay) => {}
-            () = self.directory.tasks.closing() => {}
-        }
-        locked(&self.writer).next.take()
-    }
-
-    fn apply(&self, step: &Step) -> io::Result<()> {
-        match step {
-            Step::Write(state) => self.file.write(state()),
-            Step::Remove => self.file.remove(),
-            Step::Confirm => self.file.confirm(),
-        }
-    }
-
-    /// Logs a failure once, until a write succeeds.
-    fn report(&self, applied: io::Result<()>) {
-        let had_failed = std::mem::replace(&mut locked(&self.writer).has_failed, applied.is_err());
-        let file = self.file.path();
-        if let (Err(error), false) = (applied, had_failed) {
-            tracing::warn!(%error, file = %file.display(), "the last known state cannot be kept for the next start");
-        }
+impl fmt::Debug for CachedRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CachedRange").field("is_used", &self.is_used()).finish()
     }
 }
 

@@ -12,7 +12,8 @@
 //! was disconnected during all that time misses the changes that the restored cluster has made.
 //!
 //! Many watches share one stream (`stream.rs`), which is always read. `cursor.rs` and `buffer.rs` decide without I/O
-//! where to resume and which changes were already seen. `consumer.rs` is what the capabilities use.
+//! where to resume and which changes were already seen. `consumer.rs` is what the capabilities use, and `staleness.rs`
+//! says how old their state may be.
 //!
 //! # Costs
 //! The first watch of a client opens a stream, which is one request. Each further watch is a message on that stream. A
@@ -24,6 +25,7 @@ use std::time::Duration;
 
 pub(crate) use self::consumer::Watch;
 use self::cursor::Cursor;
+pub use self::staleness::Staleness;
 use self::target::Target;
 use crate::key_value::KeyValue;
 pub(crate) use crate::key_value::Snapshot;
@@ -34,8 +36,8 @@ use crate::tasks::Tasks;
 
 mod buffer;
 mod consumer;
-mod currency;
 mod cursor;
+mod staleness;
 mod stream;
 mod subscription;
 mod target;
@@ -131,14 +133,14 @@ impl Watches {
 
     /// Watches `range` (only its key and end matter). The first update is a snapshot.
     pub(crate) fn snapshot_and_watch(&self, range: Range) -> Watch {
-        Watch::new(self.clone(), self.target(range, false), None).listed()
+        self.watch(range, None, false).listed()
     }
 
     /// Watches `range` from `start` on. A snapshot comes first only if the changes since then are not available.
     /// Without `start`, a snapshot always comes first. With `prev_kv`, each change contains the previous key-value
     /// pair. Sends no request.
     pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool) -> Watch {
-        Watch::new(self.clone(), self.target(range, prev_kv), start.map(Cursor::requested)).listed()
+        self.watch(range, start.map(Cursor::requested), prev_kv).listed()
     }
 
     /// Watches `key` after the revision `seen`, without a snapshot first. Sends no request.
@@ -146,12 +148,14 @@ impl Watches {
         self.from(key, Cursor::new(seen.saturating_add(1)))
     }
 
-    fn target(&self, range: Range, prev_kv: bool) -> Target {
-        Target::new(range, prev_kv, self.0.kv_client.transport().monitor().metrics().watches().clone())
+    fn watch(&self, range: Range, start: Option<Cursor>, prev_kv: bool) -> Watch {
+        let metrics = self.0.kv_client.transport().monitor().metrics().watches().clone();
+        let target = Target::new(range, prev_kv, Staleness::new(start.is_none()), metrics);
+        Watch::new(self.clone(), target, start)
     }
 
     fn from(&self, key: &[u8], start: Cursor) -> Watch {
-        Watch::new(self.clone(), self.target(Range::key(key), false), Some(start))
+        self.watch(Range::key(key), Some(start), false)
     }
 
     /// Waits until `key`, which existed at the revision `seen`, is gone: it was deleted or, if its create revision is

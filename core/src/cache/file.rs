@@ -5,7 +5,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use super::format::{MAX_BYTES, Owner, checksum, decode, encode};
 use crate::key_value::Snapshot;
@@ -45,11 +45,12 @@ impl CacheFile {
         self.directory.join(&self.name)
     }
 
-    /// Replaces the file. Readers, also after a crash, find the old or the new content.
+    /// Replaces the file. Readers, also after a crash, find the old or the new content. `age` is how long ago the
+    /// state was known to be the newest.
     ///
     /// # Errors
     /// FileTooLarge if this state can never be written.
-    pub(super) fn write(&self, snapshot: Snapshot) -> io::Result<()> {
+    pub(super) fn write(&self, snapshot: Snapshot, age: Duration) -> io::Result<()> {
         let content = encode(&self.owner, snapshot);
         if content.len() > MAX_BYTES {
             // The old content would be wrong for ever.
@@ -62,6 +63,7 @@ impl CacheFile {
         // Its mode is 0600.
         let mut temporary = tempfile::Builder::new().prefix(&prefix).suffix(".tmp").tempfile_in(&self.directory)?;
         temporary.write_all(&content)?;
+        temporary.as_file().set_modified(ago(age))?;
         // After a power cut, etcd may be away for longest. Without this, the file could then be empty.
         temporary.as_file().sync_data()?;
         temporary.persist(self.path())?;
@@ -94,11 +96,19 @@ impl CacheFile {
         Ok(())
     }
 
-    /// Notes that the content is still the newest.
-    pub(super) fn confirm(&self) -> io::Result<()> {
+    pub(super) fn is_missing(&self) -> bool {
+        fs::metadata(self.path()).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
+    }
+
+    /// Notes that the content was still the newest `age` ago. Returns false if there is no file.
+    pub(super) fn touch(&self, age: Duration) -> io::Result<bool> {
+        // Opening a named pipe would block until somebody writes to it.
+        if !self.path().is_file() {
+            return Ok(false);
+        }
         match File::open(self.path()) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            file => file?.set_modified(wall_clock()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+            file => file?.set_modified(ago(age)).map(|()| true),
         }
     }
 
@@ -111,7 +121,7 @@ impl CacheFile {
             // Opening a named pipe would block until somebody writes to it.
             let about = fs::metadata(self.path())?;
             if !about.is_file() {
-                return Err(io::Error::other("this is no file"));
+                return Err(io::Error::other("it is not a file"));
             }
             let mut content = Vec::new();
             // One byte too many is not decoded either.
@@ -124,6 +134,10 @@ impl CacheFile {
             Ok((content, age)) => Ok(Some((decode(&self.owner, &content)?, age))),
         }
     }
+}
+
+fn ago(age: Duration) -> SystemTime {
+    wall_clock().checked_sub(age).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
 #[cfg(test)]

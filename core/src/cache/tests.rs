@@ -1,7 +1,8 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
-use crate::key_value::KeyValue;
+use super::writer::RETRY_DELAY;
+use crate::key_value::{KeyValue, Snapshot};
 
 fn config(directory: &std::path::Path) -> ClientConfig {
     ClientConfig::new(["127.0.0.1:1"]).lazy(true).cache_dir(directory)
@@ -17,10 +18,21 @@ fn snapshot(revision: i64) -> Snapshot {
     Snapshot { revision, kvs: vec![kv] }
 }
 
+fn stamp(revision: i64) -> Stamp {
+    Stamp::new(revision, BootTime::ZERO)
+}
+
+fn state(revision: i64) -> State {
+    State::new(false, move || snapshot(revision))
+}
+
 async fn kept(config: &ClientConfig) -> Option<i64> {
-    let mut beginning = range(config, &Tasks::new()).begin();
+    fallback_of(&range(config, &Tasks::new())).await
+}
+
+async fn fallback_of(range: &CachedRange) -> Option<i64> {
     let never = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
-    match beginning.or_cached(never).await {
+    match range.fallback().or_cached(never).await {
         Ok(Answer::Cached(cached)) => Some(cached.snapshot.revision),
         _ => None,
     }
@@ -38,21 +50,48 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
     let cached = range(&config, &tasks);
     for revision in 1..=1000 {
         let written = Arc::clone(&written);
-        cached.keep(move || {
+        let state = State::new(false, move || {
             locked(&written).push(revision);
             snapshot(revision)
         });
+        cached.keep(stamp(revision), state);
     }
     close(&tasks).await;
     assert_eq!(*locked(&written), [1000]);
     assert_eq!(kept(&config).await, Some(1000));
     assert_eq!(kept(&config.clone().lazy(false)).await, None);
     assert_eq!(kept(&config.clone().user("other", "")).await, None);
+}
 
-    let tasks = Tasks::new();
-    range(&config, &tasks).remove();
+#[tokio::test]
+async fn a_client_that_has_had_an_answer_never_gets_an_older_state() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(directory.path()), Tasks::new());
+    range(&config, &tasks).managed().keep(stamp(1), state(1));
     close(&tasks).await;
-    assert_eq!(kept(&config).await, None);
+    let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
+    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(1));
+    cache.range("/a/").answered(stamp(3), &state(3));
+    cache.range("/a/").answered(stamp(2), &state(2));
+    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(3));
+
+    (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
+    assert!(locked(&cache.0.as_ref().unwrap().ranges).by_prefix.len() < MAX_RANGES);
+    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, None, "the answer is forgotten, but not that there was one");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
+    range(&config, &tasks).keep(stamp(1), state(1));
+    for _ in 0..2 {
+        tokio::time::sleep(5 * CHECK_INTERVAL).await;
+        assert_eq!(kept(&config).await, Some(1));
+        std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
+    }
+    close(&tasks).await;
+    assert_eq!(kept(&config).await, Some(1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -61,7 +100,7 @@ async fn a_write_that_failed_is_made_when_that_is_possible() {
     let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
     std::fs::write(&obstacle, "").unwrap();
     let config = config(&obstacle.join("cache"));
-    range(&config, &tasks).keep(|| snapshot(1));
+    range(&config, &tasks).keep(stamp(1), state(1));
     tokio::time::sleep(Duration::from_secs(10)).await;
     assert_eq!(kept(&config).await, None);
     std::fs::remove_file(&obstacle).unwrap();
@@ -75,12 +114,12 @@ async fn a_state_that_is_too_large_is_encoded_once() {
     let directory = tempfile::tempdir().unwrap();
     let (tasks, encoded) = (Tasks::new(), Arc::new(AtomicUsize::new(0)));
     let count = Arc::clone(&encoded);
-    range(&config(directory.path()), &tasks).keep(move || {
+    range(&config(directory.path()), &tasks).keep(stamp(1), State::new(false, move || {
         count.fetch_add(1, Ordering::Relaxed);
         let mut snapshot = snapshot(1);
         snapshot.kvs[0].value = vec![0; 32 << 20];
         snapshot
-    });
+    }));
     tokio::time::sleep(5 * RETRY_DELAY).await;
     close(&tasks).await;
     assert_eq!(encoded.load(Ordering::Relaxed), 1);
@@ -90,19 +129,19 @@ async fn a_state_that_is_too_large_is_encoded_once() {
 async fn a_program_that_starts_several_things_waits_for_etcd_once() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
-    range(&config, &tasks).keep(|| snapshot(1));
+    range(&config, &tasks).keep(stamp(1), state(1));
     close(&tasks).await;
     let cached = range(&config, &Tasks::new());
     let begun = async || {
         let begun = tokio::time::Instant::now();
-        cached.begin().cached().await;
+        cached.fallback().cached().await;
         begun.elapsed()
     };
     assert!(begun().await >= Duration::from_millis(500));
     assert!(begun().await < Duration::from_millis(300));
-    let mut beginning = cached.begin();
-    beginning.cached().await;
-    beginning.end();
+    let mut fallback = cached.fallback();
+    fallback.cached().await;
+    fallback.end();
     assert!(begun().await >= Duration::from_millis(500), "etcd has answered");
 }
 
@@ -111,10 +150,10 @@ async fn whoever_is_refused_does_not_begin_with_the_last_known_state_then_or_lat
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     let cached = range(&config, &tasks);
-    cached.keep(|| snapshot(1));
+    cached.keep(stamp(1), state(1));
     close(&tasks).await;
     let refused = || Error::new(ErrorKind::PermissionDenied, "test");
-    let answer = cached.begin().or_cached(async { Err::<(), _>(refused()) }).await;
+    let answer = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
     assert_eq!(answer.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
     let tasks = Tasks::new();
     range(&config, &tasks).refused(&refused());

@@ -4,28 +4,29 @@
 //! is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the same layout.
 //!
 //! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction of a save, and `tracker.rs` decides
-//! what a watch reports. None of them does any I/O.
+//! what a watch reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache.
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
+use self::known::Known;
 use self::leaves::Stored;
 use super::document::Document;
 use super::source::{Source, SourceWatch, name_or_default};
-use crate::cache::{Answer, Beginning, Cached, CachedRange};
+use crate::cache::{Answer, CacheFallback, Cached};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;
 use crate::kv_client::KvClient;
-use crate::mutex::locked;
 use crate::range::Range;
-use crate::time::Deadline;
+use crate::time::{BootTime, Deadline};
 
 mod config_watch;
+mod known;
 mod leaves;
 mod name;
 mod plan;
@@ -55,20 +56,6 @@ pub struct EtcdSource {
     prefix: Arc<str>,
     timeout: Option<Duration>,
     known: Arc<Known>,
-    /// What the next start begins with if etcd does not answer.
-    cache: CachedRange,
-    /// Whether a manager decides what is kept there.
-    is_managed: bool,
-}
-
-/// The values that were last read or written.
-#[derive(Default)]
-struct Known {
-    newest: Mutex<Option<Stored>>,
-    /// The values that were last given to the cache.
-    kept: Mutex<Option<Stored>>,
-    /// Whether [`EtcdSource::read_on`] is reading.
-    is_reading: AtomicBool,
 }
 
 impl Client {
@@ -109,9 +96,9 @@ impl Client {
             return Err(Error::invalid(OP, "name", why));
         }
         let prefix = self.keyspace().config(name);
-        let cache = self.cache().range(&prefix);
-        let (client, known) = (self.clone(), Arc::default());
-        Ok(EtcdSource { client, prefix: prefix.into(), timeout: None, known, cache, is_managed: false })
+        let prefix: Arc<str> = prefix.into();
+        let known = Known::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
+        Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known })
     }
 }
 
@@ -129,7 +116,8 @@ impl EtcdSource {
     ///
     /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, and neither has this source had
     /// one before, this returns the last known document from the client's [`cache_dir`](crate::ClientConfig::cache_dir),
-    /// if it is there. A warning in the log says so. Save such a document with [`EtcdSource::save_if`] and its revision:
+    /// if it is there. That is never older than one that this client has read or saved, and may be NotFound. A warning in
+    /// the log says so. Save such a document with [`EtcdSource::save_if`] and its revision:
     /// [`EtcdSource::save`] would overwrite what is newer in etcd.
     ///
     /// # Errors
@@ -140,21 +128,21 @@ impl EtcdSource {
     pub async fn load(&self) -> Result<Document> {
         const OP: &str = "config.load";
         let kv = self.kv(OP);
-        let reading = read(&kv, &self.prefix, 0);
+        let (requested_at, reading) = (BootTime::now(), read(&kv, &self.prefix, 0));
         let answer = match self.known.get() {
             Some(_) => reading.await.map(Answer::Current),
             None => {
-                let mut beginning = self.cache.begin();
-                let answer = beginning.or_cached(reading).await;
+                let mut fallback = self.known.cache.fallback();
+                let answer = fallback.or_cached(reading).await;
                 if let Ok(Answer::Cached(_)) = answer {
-                    self.read_on(beginning);
+                    self.read_on(fallback);
                 }
                 answer
             }
         };
-        let (stored, age) = match answer.inspect_err(|error| self.cache.refused(error))? {
+        let (stored, age) = match answer.inspect_err(|error| self.known.cache.refused(error))? {
             Answer::Current(stored) => {
-                self.learned(&stored);
+                self.known.heard(&stored, requested_at);
                 (stored, None)
             }
             Answer::Cached(Cached { snapshot, age }) => {
@@ -162,68 +150,34 @@ impl EtcdSource {
             }
         };
         let document = stored.document(OP, &self.prefix)?;
+        // A manager must learn that this is not etcd's answer, and must not wait to save its defaults.
+        let is_cached_for_manager = age.is_some() && self.known.is_managed;
+        let document = document.or_else(|| is_cached_for_manager.then(Document::default));
         let not_found = || Error::new(ErrorKind::NotFound, OP).with_key(&*self.prefix).with_detail("nothing is stored");
         document.map(|document| document.with_age(age)).ok_or_else(not_found)
     }
 
     /// Reads in the background after a load has returned the last known document. Otherwise, each load would return that
     /// again while etcd answers, but too late for the cache. Does not keep the client alive.
-    fn read_on(&self, mut beginning: Beginning) {
+    fn read_on(&self, mut fallback: CacheFallback) {
         if self.known.is_reading.swap(true, Ordering::Relaxed) {
             return;
         }
         let kv = self.client.kv_client().clone().named("config.load");
-        let (prefix, known, cache) = (Arc::clone(&self.prefix), Arc::clone(&self.known), self.cache.clone());
+        let (prefix, known) = (Arc::clone(&self.prefix), Arc::clone(&self.known));
         self.client.tasks().spawn(async move {
+            let requested_at = BootTime::now();
             let answer = read(&kv, &prefix, 0).await;
             if !answer.as_ref().is_err_and(Error::is_retryable) {
-                beginning.end();
+                fallback.end();
             }
             match answer {
-                Ok(stored) => drop(known.set_if_newer(&prefix, &stored)),
+                Ok(stored) => known.heard_late(&stored, requested_at),
                 // The next load returns the error, if it is still there.
-                Err(error) => cache.refused(&error),
+                Err(error) => known.cache.refused(&error),
             }
             known.is_reading.store(false, Ordering::Relaxed);
         });
-    }
-
-    /// Remembers what is stored now.
-    fn learned(&self, stored: &Stored) {
-        self.known.set(&self.prefix, stored.clone());
-        self.keep_unless_managed(stored);
-    }
-
-    /// As [`EtcdSource::learned`], for a watch, which may lag behind our own saves and loads.
-    fn heard(&self, stored: &Stored) {
-        if self.known.set_if_newer(&self.prefix, stored) {
-            self.keep_unless_managed(stored);
-        }
-    }
-
-    fn keep_unless_managed(&self, stored: &Stored) {
-        if !self.is_managed || stored.leaves.is_empty() {
-            self.keep(stored);
-        }
-    }
-
-    /// Keeps the values for a start without etcd, unless one of them cannot be read.
-    fn keep(&self, stored: &Stored) {
-        if stored.leaves.is_empty() {
-            self.cache.remove();
-        } else if self.cache.is_used() && stored.leaves.values().all(|leaf| leaf.value.is_ok()) {
-            *locked(&self.known.kept) = Some(stored.clone());
-            let (stored, prefix) = (stored.clone(), Arc::clone(&self.prefix));
-            self.cache.keep(move || stored.snapshot(&prefix));
-        }
-    }
-
-    /// Notes that the known values were the newest until now, unless the cache has older ones: those are kept in place of
-    /// values that cannot be read, or that a manager has refused.
-    fn confirm(&self) {
-        if self.known.is_kept() {
-            self.cache.confirm();
-        }
     }
 
     async fn is_stored(&self, op: &'static str) -> Result<bool> {
@@ -262,18 +216,12 @@ impl Source for EtcdSource {
     }
 
     fn managed(&self) -> Option<Arc<dyn Source>> {
-        // It knows what is in its own cache.
-        let (cache, known) = (self.client.cache().managed_range(&self.prefix), Arc::default());
-        Some(Arc::new(Self { is_managed: true, cache, known, ..self.clone() }))
+        let known = Known::new(Arc::clone(&self.prefix), self.known.cache.managed(), true);
+        Some(Arc::new(Self { known, ..self.clone() }))
     }
 
     fn approve(&self, revision: i64) {
-        let is_approved = |stored: &Stored| {
-            stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
-        };
-        if let Some(stored) = self.known.get().filter(is_approved) {
-            self.keep(&stored);
-        }
+        self.known.approve(revision);
     }
 }
 
@@ -296,46 +244,3 @@ impl fmt::Debug for EtcdSource {
     }
 }
 
-impl Known {
-    fn get(&self) -> Option<Stored> {
-        locked(&self.newest).clone()
-    }
-
-    fn is_kept(&self) -> bool {
-        let kept = locked(&self.kept).clone();
-        kept.zip(self.get()).is_some_and(|(kept, newest)| kept.leaves == newest.leaves)
-    }
-
-    fn set(&self, prefix: &str, stored: Stored) {
-        let before = locked(&self.newest).replace(stored.clone());
-        warn(prefix, before.as_ref(), &stored);
-    }
-
-    /// Keeps the newer state. Returns whether that is the given one.
-    fn set_if_newer(&self, prefix: &str, stored: &Stored) -> bool {
-        let before = {
-            let mut known = locked(&self.newest);
-            if known.as_ref().is_some_and(|known| known.revision >= stored.revision) {
-                return false;
-            }
-            known.replace(stored.clone())
-        };
-        warn(prefix, before.as_ref(), stored);
-        true
-    }
-}
-
-/// Logs the warnings of the values that have changed.
-fn warn(prefix: &str, before: Option<&Stored>, now: &Stored) {
-    for (key, leaf) in now.leaves.iter().filter(|(_, leaf)| !leaf.warnings.is_empty()) {
-        let before = before.and_then(|before| before.leaves.get(key));
-        if before.is_none_or(|before| before.mod_revision != leaf.mod_revision) {
-            for warning in &leaf.warnings {
-                tracing::warn!(key = %format_args!("{prefix}{}", String::from_utf8_lossy(key)), "{warning}");
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests;

@@ -30,7 +30,6 @@
 //! documents of one or several sources into a program's settings, and follows their changes.
 
 mod change;
-mod contact;
 mod de;
 mod document;
 mod edit;
@@ -56,8 +55,8 @@ pub use value::{Map, Value};
 /// The manager without Rust types. The C and Python libraries use it.
 #[doc(hidden)]
 pub mod engine {
-    pub use super::contact::Contact;
     pub use super::edit::Edit;
     pub use super::manager::{Candidate, Change, Changes, Engine, Given, SavedDefaults, Setup, Watch};
     pub use super::written::{Variant, Written, WrittenMap};
+    pub use crate::watch::Staleness;
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
-use super::contact::Contact;
 use super::document::Document;
 use super::edit::Edit;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
+use crate::watch::Staleness;
 
 /// Stores one configuration document, for example in a file or in etcd.
 ///
@@ -116,9 +116,9 @@ pub trait SourceWatch: Send {
     /// call continues the watch.
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>>;
 
-    /// Tells whether the watch is connected. None if it always is, as for a file.
+    /// How old the last returned document may be. None if it is always current, as for a file.
     #[doc(hidden)]
-    fn contact(&self) -> Option<Arc<Contact>> {
+    fn staleness(&self) -> Option<Staleness> {
         None
     }
 }

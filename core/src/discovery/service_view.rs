@@ -6,20 +6,21 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use self::cached_instances::CachedInstances;
 use super::entries;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::{Health, ListedInstance};
 use super::pick::{self, PickOptions, Turns};
 use super::view_state::{ViewState, ViewUpdater};
-use crate::cache::CachedRange;
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::{KeyValue, Snapshot};
-use crate::keyspace::{self, Keyspace};
+use crate::keyspace;
 use crate::time::{self, BootTime};
-use crate::watch::{Update, Watch};
+use crate::watch::{Staleness, Update, Watch};
+
+mod cached_instances;
 
 const OP: &str = "discovery.view";
 
@@ -57,6 +58,7 @@ pub struct ServiceView(Arc<Inner>);
 struct Inner {
     /// When all receivers are dropped, the view's task ends.
     state: watch::Receiver<ViewState>,
+    staleness: Staleness,
     turns: Turns,
     /// The service's prefix in etcd, for errors.
     key: String,
@@ -150,8 +152,9 @@ impl ServiceView {
     /// If etcd stops answering without closing the connection, that is noticed with a delay, see
     /// [`ClientConfig::keep_alive`](crate::ClientConfig::keep_alive).
     pub fn age(&self) -> Duration {
-        let state = self.0.state.borrow();
-        state.outdated_since.map_or(Duration::ZERO, |since| since.elapsed() + state.age_then)
+        // The list and its staleness change together.
+        let _state = self.0.state.borrow();
+        self.0.staleness.age()
     }
 
     /// Whether etcd has no instance of the service any more, and the list shows the last ones, see
@@ -276,50 +279,49 @@ impl Client {
         let name = keyspace::name(OP, "name", name)?;
         self.check_open(OP)?;
         let tracker = InstanceTracker::new(OP, self.keyspace().clone(), name);
-        let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last), BootTime::now());
+        let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last));
         let (sender, state) = watch::channel(updater.state());
-        let cache = self.cache().range(&(self.keyspace().service(name, "") + "/"));
         let key = self.keyspace().service(name, "");
-        let keyspace = self.keyspace().clone();
-        let task = ViewTask { key: key.clone(), updater, state: sender, kept: 0, keyspace, cache };
-        self.tasks().spawn(task.run(self.watches().snapshot_and_watch(entries(self, name))));
-        Ok(ServiceView(Arc::new(Inner { state, turns: Turns::new(), key, client: self.clone() })))
+        let watch = self.watches().snapshot_and_watch(entries(self, name)).applying_later();
+        let (staleness, cache) = (watch.staleness().clone(), CachedInstances::new(self, name));
+        self.tasks().spawn(ViewTask { key: key.clone(), watch, updater, state: sender, cache }.run());
+        Ok(ServiceView(Arc::new(Inner { state, staleness, turns: Turns::new(), key, client: self.clone() })))
     }
 }
 
 /// The task that updates a view. It does not keep the client alive.
 struct ViewTask {
     key: String,
+    watch: Watch,
     updater: ViewUpdater,
     state: watch::Sender<ViewState>,
     /// Has the instances for the next start, in case etcd does not answer then.
-    cache: CachedRange,
-    /// The version of the list that is there.
-    kept: u64,
-    keyspace: Keyspace,
+    cache: CachedInstances,
 }
 
 impl ViewTask {
-    async fn run(mut self, mut watch: Watch) {
-        let mut beginning = self.cache.begin();
+    async fn run(mut self) {
+        let mut fallback = self.cache.fallback();
         loop {
-            let kept_until = self.updater.state().kept_until;
+            let ViewState { kept_until, version, .. } = self.updater.state();
             let end_of_last = async {
                 match kept_until {
                     Some(at) => time::sleep_until(at).await,
                     None => std::future::pending().await,
                 }
             };
+            let mut is_snapshot = false;
             tokio::select! {
                 () = self.state.closed() => return,
-                update = watch.try_next() => {
+                update = self.watch.try_next() => {
                     let update = update.map_err(|error| error.with_op(OP));
+                    is_snapshot = matches!(update, Ok(Update::Resync(_)));
                     match &update {
                         Ok(Update::Connected(true)) => {}
                         Ok(Update::Connected(false)) => self.confirm(),
-                        Ok(_) => beginning.end(),
+                        Ok(_) => fallback.end(),
                         Err(error) => {
-                            beginning.end();
+                            fallback.end();
                             self.confirm();
                             self.cache.refused(error);
                         }
@@ -327,16 +329,19 @@ impl ViewTask {
                     self.updater.update(update, BootTime::now());
                 }
                 () = end_of_last => self.updater.show(BootTime::now()),
-                cached = beginning.cached() => {
-                    self.updater.begin(cached, BootTime::now());
+                cached = fallback.cached() => {
+                    self.watch.staleness().start_from_cache(cached.age);
+                    self.updater.update(Ok(Update::Resync(cached.snapshot)), BootTime::now());
                     self.publish();
-                    self.kept = self.updater.state().version;
                     continue;
                 }
             }
+            let state = self.updater.state();
+            if is_snapshot || state.version != version {
+                self.cache.keep(state.revision, self.watch.snapshot_requested_at(), || state.instances);
+            }
             self.publish();
-            self.keep();
-            match (kept_until, self.updater.state().kept_until) {
+            match (kept_until, state.kept_until) {
                 (None, Some(_)) => {
                     tracing::warn!(key = self.key, "etcd has no instance any more; the last ones are kept");
                 }
@@ -346,47 +351,25 @@ impl ViewTask {
         }
     }
 
-    /// Keeps a new list for the next start.
-    fn keep(&mut self) {
-        let state = self.updater.state();
-        if std::mem::replace(&mut self.kept, state.version) == state.version {
-            return;
-        }
-        if state.instances.is_empty() {
-            return self.cache.remove();
-        }
-        let keyspace = self.keyspace.clone();
-        self.cache.keep(move || {
-            let kv = |instance: &Descriptor| KeyValue {
-                key: keyspace.service(&instance.name, &instance.id).into_bytes(),
-                value: instance.to_value(),
-                create_revision: state.revision,
-                mod_revision: state.revision,
-                version: 1,
-                lease: 0,
-            };
-            Snapshot { revision: state.revision, kvs: state.instances.iter().map(|instance| kv(instance)).collect() }
-        });
-    }
-
-    /// The list was the newest until now, if the view was connected.
+    /// Reports to the cache until when the list was the newest.
     fn confirm(&self) {
-        if self.updater.state().outdated_since.is_none() {
-            self.cache.confirm();
+        let staleness = self.watch.staleness();
+        if staleness.has_snapshot() {
+            self.cache.confirm(staleness.age());
         }
     }
 
     fn publish(&self) {
-        self.state.send_replace(self.updater.state());
+        self.state.send_modify(|state| {
+            *state = self.updater.state();
+            self.watch.staleness().snapshot_applied();
+        });
     }
 }
 
-/// The list counts as outdated from the end of the task on, however it ends.
 impl Drop for ViewTask {
     fn drop(&mut self) {
         self.confirm();
-        self.updater.disconnected(BootTime::now());
-        self.publish();
     }
 }
 

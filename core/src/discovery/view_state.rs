@@ -1,12 +1,10 @@
 //! The state of a service view, and how the updates of a watch change it. No I/O.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::ListedInstance;
-use crate::cache::Cached;
 use crate::error::{Error, Result};
 use crate::time::BootTime;
 use crate::watch::Update;
@@ -19,10 +17,6 @@ pub(super) struct ViewState {
     pub(super) revision: i64,
     /// Incremented whenever the list of instances changes; 0 before the first read.
     pub(super) version: u64,
-    /// Since when changes may be missing; None while changes arrive as they happen.
-    pub(super) outdated_since: Option<BootTime>,
-    /// For how long they may have been missing already at that time, if the list comes from a cache.
-    pub(super) age_then: Duration,
     /// While etcd has no instance, until when the last ones are shown; None if the list is that of etcd.
     pub(super) kept_until: Option<BootTime>,
     /// Why etcd denies access to the service, with a number, so that each refusal is returned once. None after a
@@ -42,13 +36,11 @@ pub(super) struct ViewUpdater {
 }
 
 impl ViewUpdater {
-    pub(super) fn new(tracker: InstanceTracker, last: LastInstances, now: BootTime) -> Self {
+    pub(super) fn new(tracker: InstanceTracker, last: LastInstances) -> Self {
         let state = ViewState {
             instances: Arc::default(),
             revision: 0,
             version: 0,
-            outdated_since: Some(now),
-            age_then: Duration::ZERO,
             kept_until: None,
             refusal: None,
         };
@@ -59,33 +51,18 @@ impl ViewUpdater {
         self.state.clone()
     }
 
-    /// The connection to etcd is lost, so changes may be missing from now on.
-    pub(super) fn disconnected(&mut self, now: BootTime) {
-        self.state.outdated_since.get_or_insert(now);
-    }
-
-    /// Begins with the last known instances, because etcd does not answer.
-    pub(super) fn begin(&mut self, cached: Cached, now: BootTime) {
-        self.update(Ok(Update::Resync(cached.snapshot)), now);
-        self.state.age_then = cached.age;
-    }
-
     /// Applies an update or an error of the watch.
     pub(super) fn update(&mut self, update: Result<Update>, now: BootTime) {
         let (revision, settled) = match &update {
             Err(error) => {
                 self.refusals += 1;
                 self.state.refusal = Some((self.refusals, error.clone()));
-                return self.disconnected(now);
+                return;
             }
-            Ok(Update::Connected(true)) => return self.state.outdated_since = None,
-            Ok(Update::Connected(false)) => return self.disconnected(now),
+            Ok(Update::Connected(_)) => return,
             Ok(Update::Events { revision, settled, .. }) => (*revision, *settled),
             Ok(Update::Resync(snapshot)) => {
                 self.state.refusal = None;
-                self.state.age_then = Duration::ZERO;
-                // The watch that follows is not connected yet.
-                self.state.outdated_since = self.state.outdated_since.map(|_| now);
                 (snapshot.revision, true)
             }
         };

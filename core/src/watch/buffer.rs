@@ -12,6 +12,7 @@ use super::target::Target;
 use super::{Cause, Change};
 
 use crate::mutex::locked;
+use crate::time::BootTime;
 
 /// With more changes than this, only the newest change of each key is kept.
 const MAX_CHANGES: usize = 4096;
@@ -79,12 +80,17 @@ impl Buffer {
     }
 
     pub(super) fn overtaken(&self, why: Cause) {
-        self.target.currency.set(false);
         self.change(|queue| queue.overtake(why));
     }
 
-    pub(super) fn set_current(&self, current: bool) {
-        self.target.currency.set(current);
+    /// Records that changes arrive, or since when they do not. After an overtake, that is up to the watch's next buffer.
+    pub(super) fn set_disconnected_since(&self, since: Option<BootTime>) {
+        let queue = self.queue();
+        match since {
+            _ if queue.overtaken.is_some() => {}
+            Some(since) => self.target.staleness.disconnected(since),
+            None => self.target.staleness.connected(),
+        }
     }
 
     pub(super) fn connected(&self, connected: bool) {
@@ -99,8 +105,11 @@ impl Buffer {
 
     fn change<T>(&self, change: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
-        let before = queue.changes.len();
+        let (before, was_overtaken) = (queue.changes.len(), queue.overtaken.is_some());
         let changed = change(&mut queue);
+        if queue.overtaken.is_some() && !was_overtaken {
+            self.target.staleness.snapshot_needed();
+        }
         self.target.figures.waiting(before, queue.changes.len());
         let consumer = queue.consumer.take();
         drop(queue);

@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 
 use super::buffer::{Buffer, Taken};
 use super::cursor::Cursor;
+use super::staleness::Staleness;
 use super::subscription::Subscription;
 use super::target::Target;
 use super::{Cause, Update, Watches, stream};
@@ -16,7 +17,7 @@ use crate::key_value::Snapshot;
 use crate::monitoring::{Kind, Listed};
 use crate::range::Range;
 use crate::tasks::Reading;
-use crate::time::Backoff;
+use crate::time::{Backoff, BootTime};
 
 /// What reading a snapshot is called in errors.
 const RESYNC: &str = "watch.resync";
@@ -40,6 +41,10 @@ pub(crate) struct Watch {
     owed: Option<Cause>,
     /// Events up to this revision are contained in a snapshot that was returned.
     seen: i64,
+    /// When the read of that snapshot was sent.
+    requested_at: BootTime,
+    /// Whether the consumer calls [`Staleness::snapshot_applied`].
+    applies_later: bool,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
     /// The attempt to read the next snapshot.
@@ -51,8 +56,8 @@ pub(crate) struct Watch {
     listed: Option<Listed>,
 }
 
-/// A snapshot and, if the watch had none, the feed of the changes after it.
-type Started = (Snapshot, Option<Feed>);
+/// A snapshot, when its read was sent and, if the watch had none, the feed of the changes after it.
+type Started = (Snapshot, BootTime, Option<Feed>);
 
 /// A subscription to a stream. Dropping it ends the subscription.
 #[derive(Debug)]
@@ -91,6 +96,8 @@ impl Watch {
             in_gap: false,
             owed: None,
             seen: 0,
+            requested_at: BootTime::ZERO,
+            applies_later: false,
             connected: None,
             reading: Reading::none(),
             backoff: Backoff::new(MIN_PAUSE, MAX_PAUSE),
@@ -104,6 +111,22 @@ impl Watch {
         let monitor = self.watches.0.kv_client.transport().monitor();
         self.listed = Some(monitor.list(Kind::Watch, self.target.clone()));
         self
+    }
+
+    /// For a consumer that others read its state from: that is only current after it has called
+    /// [`Staleness::snapshot_applied`].
+    pub(crate) fn applying_later(mut self) -> Self {
+        self.applies_later = true;
+        self
+    }
+
+    pub(crate) fn staleness(&self) -> &Staleness {
+        &self.target.staleness
+    }
+
+    /// When the read of the last snapshot was sent. No update since that snapshot is older.
+    pub(crate) fn snapshot_requested_at(&self) -> BootTime {
+        self.requested_at
     }
 
     /// Waits for the next update. Failures are logged and retried without limit.
@@ -136,14 +159,21 @@ impl Watch {
         loop {
             let Some(feed) = self.feed.as_ref().filter(|_| !self.in_gap) else {
                 // Boxed, because this is rare, and many watches only wait for changes.
-                let (snapshot, feed) = Box::pin(self.snapshot()).await?;
+                let (snapshot, requested_at, feed) = Box::pin(self.snapshot()).await?;
                 if let Some(why) = self.owed.take() {
                     let (key, keys) = (printable(&self.target.key), snapshot.kvs.len());
                     tracing::info!(key, ?why, keys, "a watch missed changes; a new snapshot replaces them");
                 }
                 self.feed = feed.or(self.feed.take());
                 self.in_gap = false;
-                self.seen = snapshot.revision;
+                (self.seen, self.requested_at) = (snapshot.revision, requested_at);
+                self.target.staleness.snapshot_delivered(requested_at);
+                if self.needs_snapshot() {
+                    // The feed was overtaken while this snapshot waited for the consumer.
+                    self.target.staleness.snapshot_needed();
+                } else if !self.applies_later {
+                    self.target.staleness.snapshot_applied();
+                }
                 return Ok(Update::Resync(snapshot));
             };
             match feed.buffer.take().await {
@@ -158,8 +188,6 @@ impl Watch {
                 Taken::Gap => self.in_gap = true,
                 Taken::Overtaken(_) if mistake!("watch-silent-after-a-compaction") => std::future::pending().await,
                 Taken::Overtaken(why) => {
-                    // A slow consumer is not current either, until it has the snapshot.
-                    self.target.currency.set(false);
                     self.owed = Some(why);
                     self.seen = 0;
                     self.feed = None;
@@ -176,8 +204,8 @@ impl Watch {
 
     /// Returns a function that says whether changes arrive without delay. Any thread may call it at any time.
     pub(crate) fn is_current(&self) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
-        let target = self.target.clone();
-        move || target.currency.is_current()
+        let staleness = self.staleness().clone();
+        move || staleness.is_current()
     }
 
     /// Reads the next snapshot and, if the watch has no feed, subscribes to the changes after it at once: the caller
@@ -198,11 +226,14 @@ impl Watch {
                     let mut kvs = Vec::new();
                     let kv_client = watches.0.kv_client.clone().named(RESYNC);
                     let reading = kv_client.for_each_page(range, |page| kvs.extend(page));
+                    let requested_at = BootTime::now();
                     let read = watches.0.tasks.limit(is_first).run(reading).await?;
-                    // Set before subscribing, because the new stream may report a lost connection at once.
-                    target.currency.set(true);
-                    let feed = connected.map(|connected| Feed::new(&watches, &target, Cursor::after(read), connected));
-                    Ok((Snapshot { revision: read.revision, kvs }, feed))
+                    let feed = connected.map(|connected| {
+                        // Set before subscribing, because the new stream may report a lost connection at once.
+                        target.staleness.connected();
+                        Feed::new(&watches, &target, Cursor::after(read), connected)
+                    });
+                    Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
                 })
             };
             let error = match self.reading.result(start).await {
@@ -226,5 +257,12 @@ impl Watch {
             tracing::debug!(%error, "reading a new snapshot failed; trying again");
             pause = self.backoff.next_pause();
         }
+    }
+}
+
+/// Others may still read the staleness.
+impl Drop for Watch {
+    fn drop(&mut self) {
+        self.target.staleness.snapshot_needed();
     }
 }

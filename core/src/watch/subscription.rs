@@ -6,6 +6,7 @@ use super::Cause;
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
 use crate::error::printable;
+use crate::time::BootTime;
 use crate::wire::{WatchRequest, WatchResponse};
 
 /// The start revision that stands for the current revision.
@@ -89,7 +90,7 @@ impl Subscription {
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
-        self.buffer.set_current(connected);
+        self.buffer.set_disconnected_since((!connected).then(BootTime::now));
         if self.connected.unwrap_or(false) != connected {
             self.connected = Some(connected);
             self.buffer.connected(connected);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::currency::Currency;
+use super::staleness::Staleness;
 use crate::error::printable;
 use crate::monitoring::{Describe, WatchFigures};
 use crate::range::Range;
@@ -14,14 +14,14 @@ pub(super) struct Target {
     pub(super) end: Vec<u8>,
     /// Whether each change contains the previous key-value pair.
     pub(super) prev_kv: bool,
-    pub(super) currency: Currency,
+    pub(super) staleness: Staleness,
     pub(super) figures: WatchFigures,
 }
 
 impl Target {
     /// Only the key and the end of `range` matter.
-    pub(super) fn new(range: Range, prev_kv: bool, figures: WatchFigures) -> Self {
-        Self { key: range.key, end: range.end, prev_kv, currency: Currency::outdated(), figures }
+    pub(super) fn new(range: Range, prev_kv: bool, staleness: Staleness, figures: WatchFigures) -> Self {
+        Self { key: range.key, end: range.end, prev_kv, staleness, figures }
     }
 }
 
@@ -31,10 +31,10 @@ impl Describe for Target {
     }
 
     fn state(&self) -> &'static str {
-        if self.currency.is_current() { "current" } else { "behind" }
+        if self.staleness.is_current() { "current" } else { "behind" }
     }
 
     fn age(&self) -> Option<Duration> {
-        Some(self.currency.age())
+        Some(self.staleness.age())
     }
 }

@@ -59,6 +59,8 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     assert_eq!(told.next().await, "80 -> 81");
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
     assert!(manager.last_error().is_some());
+    let ages = || client.status().watches.into_iter().filter_map(|watch| watch.age_seconds);
+    eventually(SOON, "the status has these ages", async || ages().all(|age| age >= DAY.as_secs_f64()).then_some(())).await;
 
     // What has not changed is not reported.
     server.thaw();
@@ -71,7 +73,11 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     registration.deregister().await.expect("deregister");
     eventually(SOON, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
     client.close().await.expect("close");
-    assert_eq!(files(cache.path()).len(), 1, "the list of instances is empty, so its file is gone");
+
+    server.freeze();
+    let view = starting(&server.endpoint(), cache.path()).await.service_view("billing").expect("a view");
+    tokio::time::timeout(AT_ONCE, view.wait_synced(0)).await.expect("at once").expect("the last list");
+    assert_eq!(view.instances(), []);
 }
 
 #[tokio::test]
@@ -113,7 +119,7 @@ async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever(
 }
 
 #[tokio::test]
-async fn a_source_begins_with_its_last_document_and_a_deletion_or_damage_ends_that() {
+async fn a_source_begins_with_its_last_document_and_follows_a_deletion() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let source = |client: &Client| client.config_source("app").expect("a source").with_timeout(AT_ONCE);
@@ -139,5 +145,56 @@ async fn a_source_begins_with_its_last_document_and_a_deletion_or_damage_ends_th
     assert_eq!(watch.next().await.expect("deleted").document, None);
     assert_eq!(source(&client).load().await.expect_err("deleted").kind(), ErrorKind::NotFound);
     client.close().await.expect("close");
-    assert!(files(cache.path()).is_empty());
+
+    proxy.black_hole();
+    let client = starting(&proxy.endpoint(), cache.path()).await;
+    assert_eq!(source(&client).load().await.expect_err("nothing was stored").kind(), ErrorKind::NotFound);
+    assert_eq!(source(&client).watch().expect("a watch").next().await.expect("nothing was stored").document, None);
+}
+
+#[tokio::test]
+async fn a_manager_whose_overlay_was_empty_starts_at_once_and_says_that_etcd_did_not_answer() {
+    let server = Server::plain().await;
+    let (cache, home) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
+    let with_overlay = |client: &Client| {
+        manager(settings("a", 80)).path(home.path()).overlay(client.config_source("app").expect("a source"))
+    };
+    let client = starting(&server.endpoint(), cache.path()).await;
+    with_overlay(&client).read().await.expect("read");
+    client.close().await.expect("close");
+
+    server.freeze();
+    let manager = with_overlay(&starting(&server.endpoint(), cache.path()).await);
+    tokio::time::timeout(AT_ONCE, manager.start_watch()).await.expect("at once").expect("watch");
+    assert!(manager.last_error().is_some());
+    server.thaw();
+    eventually(SOON, "etcd is back", async || manager.last_error().is_none().then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_late_answer_is_what_the_next_start_begins_with() {
+    let server = Server::plain().await;
+    let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
+    let near = client_of(&server).await;
+    let port = async |client: &Client| {
+        let document = client.config_source("app").expect("a source").load().await.expect("load");
+        document.get("port").and_then(|port| port.as_i64())
+    };
+    near.kv().put(format!("{PREFIX}port"), "80").await.expect("put");
+    let client = starting(&proxy.endpoint(), cache.path()).await;
+    assert_eq!(port(&client).await, Some(80));
+    client.close().await.expect("close");
+    let [file] = files(cache.path()).try_into().expect("one file");
+    let before = fs::read(&file).expect("read");
+
+    near.kv().put(format!("{PREFIX}port"), "81").await.expect("put");
+    server.freeze();
+    let client = starting(&proxy.endpoint(), cache.path()).await;
+    assert_eq!(port(&client).await, Some(80));
+    server.thaw();
+    eventually(SOON, "the file has changed", async || (fs::read(&file).ok()? != before).then_some(())).await;
+    client.close().await.expect("close");
+
+    proxy.black_hole();
+    assert_eq!(port(&starting(&proxy.endpoint(), cache.path()).await).await, Some(81));
 }

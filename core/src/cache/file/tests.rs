@@ -20,8 +20,8 @@ fn only_the_owner_can_read_a_file_and_each_cluster_has_its_own() {
     let inner = directory.path().join("new");
     let (one, other) = (file(&inner, "one"), file(&inner, "other"));
     assert_eq!(one.read(), Ok(None));
-    one.confirm().unwrap();
-    one.write(snapshot(1)).unwrap();
+    assert!(!one.touch(Duration::ZERO).unwrap());
+    one.write(snapshot(1), Duration::ZERO).unwrap();
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode(&inner), mode(&one.path())), (0o700, 0o600));
     assert_eq!(one.read().unwrap().unwrap().0, snapshot(1));
@@ -37,8 +37,8 @@ fn only_the_owner_can_read_a_file_and_each_cluster_has_its_own() {
 fn a_state_that_is_too_large_is_not_kept_and_neither_is_the_one_before() {
     let directory = tempfile::tempdir().unwrap();
     let file = file(directory.path(), "one");
-    file.write(snapshot(1)).unwrap();
-    assert!(file.write(snapshot(MAX_BYTES)).unwrap_err().to_string().contains("more than the limit"));
+    file.write(snapshot(1), Duration::ZERO).unwrap();
+    assert!(file.write(snapshot(MAX_BYTES), Duration::ZERO).unwrap_err().to_string().contains("more than the limit"));
     assert_eq!(file.read(), Ok(None));
 }
 
@@ -46,12 +46,12 @@ fn a_state_that_is_too_large_is_not_kept_and_neither_is_the_one_before() {
 fn the_age_counts_from_when_the_content_was_last_the_newest() {
     let directory = tempfile::tempdir().unwrap();
     let file = file(directory.path(), "one");
-    file.write(snapshot(1)).unwrap();
+    file.write(snapshot(1), Duration::ZERO).unwrap();
     let day = Duration::from_secs(24 * 60 * 60);
     let yesterday = wall_clock() - day;
     File::open(file.path()).unwrap().set_modified(yesterday).unwrap();
     assert!(file.read().unwrap().unwrap().1 >= day);
-    file.confirm().unwrap();
+    assert!(file.touch(Duration::ZERO).unwrap());
     assert!(file.read().unwrap().unwrap().1 < day);
     // What a killed program has left behind goes, and what another one is writing stays.
     for (name, time) in [("old", yesterday), ("new", wall_clock())] {

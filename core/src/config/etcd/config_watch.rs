@@ -1,6 +1,5 @@
 //! Watching a configuration in etcd.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
@@ -8,13 +7,12 @@ use futures_util::future::{BoxFuture, FutureExt};
 use super::EtcdSource;
 use super::leaves::Stored;
 use super::tracker::Tracker;
-use crate::cache::{Beginning, Cached};
-use crate::config::contact::Contact;
+use crate::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::error::{Error, Result};
 use crate::range::Range;
 use crate::tasks::Reading;
-use crate::watch::{Update, Watch};
+use crate::watch::{Staleness, Update, Watch};
 
 const OP: &str = "config.watch";
 
@@ -24,8 +22,7 @@ pub struct ConfigWatch {
     source: EtcdSource,
     watch: Watch,
     tracker: Tracker,
-    contact: Arc<Contact>,
-    beginning: Beginning,
+    fallback: CacheFallback,
     /// How old the last known document was when the watch began with it. None for every later one.
     age: Option<Duration>,
     /// Reads whether a deletion is final.
@@ -59,13 +56,13 @@ impl EtcdSource {
     pub fn watch(&self) -> Result<ConfigWatch> {
         self.client.check_open(OP)?;
         let watch = self.client.watches().snapshot_and_watch(Range::prefix(&*self.prefix));
+        let watch = if self.known.is_managed { watch.applying_later() } else { watch };
         let tracker = Tracker::new(OP, self.prefix.clone());
         Ok(ConfigWatch {
             source: self.clone(),
             watch,
             tracker,
-            contact: Arc::new(Contact::none()),
-            beginning: self.cache.begin(),
+            fallback: self.known.cache.fallback(),
             age: None,
             is_stored: Reading::none(),
         })
@@ -102,6 +99,8 @@ impl ConfigWatch {
                 let age = self.age.take();
                 return Ok(ConfigChange { document: change.document.map(|document| document.with_age(age)), ..change });
             }
+            // A manager asks for the next change when it has applied the last one.
+            self.watch.staleness().snapshot_applied();
             let is_stored = async {
                 self.tracker.deletion_due().passed().await;
                 let source = self.source.clone();
@@ -115,25 +114,31 @@ impl ConfigWatch {
                     // An answer from before the update does not count.
                     self.is_stored = Reading::none();
                     let update = update.map_err(|error| {
-                        self.disconnected();
-                        self.beginning.end();
-                        self.source.cache.refused(&error);
+                        self.confirm();
+                        self.fallback.end();
+                        self.source.known.cache.refused(&error);
                         self.tracker.refused();
                         error.with_op(OP)
                     })?;
                     match &update {
-                        Update::Connected(true) => self.contact.set(true),
-                        Update::Connected(false) => self.disconnected(),
-                        Update::Resync(_) | Update::Events { .. } => self.beginning.end(),
+                        Update::Connected(true) => {}
+                        Update::Connected(false) => self.confirm(),
+                        Update::Resync(_) | Update::Events { .. } => self.fallback.end(),
                     }
                     if let Some(stored) = self.tracker.update(update) {
-                        self.source.heard(stored);
+                        self.source.known.heard(stored, self.watch.snapshot_requested_at());
                     }
                 }
-                cached = self.beginning.cached() => {
+                cached = self.fallback.cached() => {
                     let Cached { snapshot, age } = cached;
-                    self.tracker.begin(Stored::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
-                    self.age = Some(age);
+                    self.watch.staleness().start_from_cache(age);
+                    if !snapshot.kvs.is_empty() {
+                        self.tracker.begin(Stored::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
+                        self.age = Some(age);
+                    } else if !self.source.known.is_managed {
+                        // A manager has learned this from its load, with the age.
+                        return Ok(self.tracker.confirm_deletion());
+                    }
                 }
                 is_stored = is_stored => match is_stored {
                     Ok(Some(Ok(false))) => return Ok(self.tracker.confirm_deletion()),
@@ -149,17 +154,18 @@ impl ConfigWatch {
 }
 
 impl ConfigWatch {
-    fn disconnected(&self) {
-        if self.contact.lost_for().is_none() {
-            self.source.confirm();
+    /// Reports to the cache until when the known document was the newest.
+    fn confirm(&self) {
+        let staleness = self.watch.staleness();
+        if staleness.has_snapshot() {
+            self.source.known.confirm(staleness.age());
         }
-        self.contact.set(false);
     }
 }
 
 impl Drop for ConfigWatch {
     fn drop(&mut self) {
-        self.disconnected();
+        self.confirm();
     }
 }
 
@@ -168,7 +174,7 @@ impl SourceWatch for ConfigWatch {
         self.next().boxed()
     }
 
-    fn contact(&self) -> Option<Arc<Contact>> {
-        Some(Arc::clone(&self.contact))
+    fn staleness(&self) -> Option<Staleness> {
+        Some(self.watch.staleness().clone())
     }
 }

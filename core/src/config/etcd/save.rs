@@ -7,6 +7,7 @@ use crate::config::document::Document;
 use crate::config::flatten::flatten;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
+use crate::time::BootTime;
 use crate::transport::CallKind;
 
 const OP: &str = "config.save";
@@ -90,11 +91,12 @@ impl EtcdSource {
 
     /// Returns the revision, or `None` if a condition of the plan did not hold.
     async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<i64>> {
+        let requested_at = BootTime::now();
         let result = kv.commit(plan.txn, CallKind::Write).await?;
         if !result.succeeded {
             return Ok(None);
         }
-        self.learned(&plan.saved.at(result.revision));
+        self.known.heard(&plan.saved.at(result.revision), requested_at);
         Ok(Some(result.revision))
     }
 }

@@ -7,11 +7,11 @@ use super::environment::Environment;
 use super::merge::{merge, merge_into, with_known_names};
 use super::problems::{Problem, Problems};
 use super::source_state::SourceState;
-use crate::config::contact::Contact;
 use crate::config::document::Document;
 use crate::config::source::ConfigChange;
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
+use crate::watch::Staleness;
 
 /// Tells which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,8 +70,8 @@ impl Layers {
     }
 
     /// Begins a watch, which lasts while `alive` does.
-    pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, contact: Option<Arc<Contact>>) {
-        self.sources[source].set_watch(alive, contact);
+    pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, staleness: Option<Staleness>) {
+        self.sources[source].set_watch(alive, staleness);
     }
 
     /// Applies the result of a load that started at `version`. Returns false if the source must be loaded again.

@@ -3,11 +3,11 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crate::config::contact::Contact;
 use crate::config::document::Document;
 use crate::config::source::ConfigChange;
 use crate::config::written::WrittenMap;
 use crate::time::BootTime;
+use crate::watch::Staleness;
 
 /// The last known document of a source.
 #[derive(Default)]
@@ -20,8 +20,8 @@ pub(super) struct SourceState {
     version: u64,
     /// Belongs to the watch on the source, and is gone when that ends.
     watch: Weak<()>,
-    /// Tells whether that watch is connected.
-    contact: Option<Arc<Contact>>,
+    /// That of the watch.
+    staleness: Option<Staleness>,
     /// When the document was last loaded or saved.
     current_at: Option<BootTime>,
     /// How old it was then. None unless it comes from a cache.
@@ -42,14 +42,14 @@ impl SourceState {
         self.version
     }
 
-    pub(super) fn set_watch(&mut self, watch: &Arc<()>, contact: Option<Arc<Contact>>) {
+    pub(super) fn set_watch(&mut self, watch: &Arc<()>, staleness: Option<Staleness>) {
         self.watch = Arc::downgrade(watch);
-        self.contact = contact;
+        self.staleness = staleness;
     }
 
-    /// For how long the watch has not been connected; None if it is, or if there is no watch.
+    /// For how long the watch has not been current; None if it is, or if there is no watch.
     pub(super) fn lost_for(&self) -> Option<Duration> {
-        self.contact.as_ref().filter(|_| self.is_watched())?.lost_for()
+        self.staleness.as_ref().filter(|_| self.is_watched())?.stale_for()
     }
 
     /// How old the known document may be. None if it was never read.
@@ -58,12 +58,13 @@ impl SourceState {
         if self.is_cached() {
             return Some(since_read + self.age_then.unwrap_or_default());
         }
-        Some(if self.is_watched() { self.lost_for().unwrap_or_default().min(since_read) } else { since_read })
+        let of_watch = self.staleness.as_ref().map_or(Duration::ZERO, Staleness::age);
+        Some(if self.is_watched() { of_watch.min(since_read) } else { since_read })
     }
 
     /// Whether the document comes from a cache, and its source has not answered since.
     pub(super) fn is_cached(&self) -> bool {
-        let has_answered = self.is_watched() && self.contact.as_ref().is_some_and(|contact| contact.was_connected());
+        let has_answered = self.is_watched() && self.staleness.as_ref().is_some_and(Staleness::has_snapshot);
         self.age_then.is_some() && !has_answered
     }
 

@@ -6,7 +6,7 @@ use crate::keyspace::Keyspace;
 use crate::watch::{Change, Snapshot};
 
 fn updater() -> ViewUpdater {
-    ViewUpdater::new(InstanceTracker::new("discovery.view", Keyspace::new("/p"), "a"), LastInstances::default(), at(1))
+    ViewUpdater::new(InstanceTracker::new("discovery.view", Keyspace::new("/p"), "a"), LastInstances::default())
 }
 
 fn at(nanos: u64) -> BootTime {
@@ -50,22 +50,10 @@ fn only_other_instances_are_a_new_version_and_so_is_the_first_reading_of_none() 
 }
 
 #[test]
-fn a_view_is_as_old_as_what_it_has_heard_last() {
+fn a_refusal_lasts_until_the_next_snapshot() {
     let mut updater = updater();
-    let since = |updater: &ViewUpdater| updater.state().outdated_since.map(BootTime::as_nanos);
-    let snapshot = || Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() }));
-    assert_eq!(since(&updater), Some(1));
-    updater.update(snapshot(), at(2));
-    assert_eq!(since(&updater), Some(2));
-    updater.update(Ok(Update::Connected(true)), at(3));
-    assert_eq!(since(&updater), None);
-    updater.update(snapshot(), at(4));
-    assert_eq!(since(&updater), None, "a slow consumer's; it is connected all the same");
-    updater.update(Ok(Update::Connected(false)), at(5));
     updater.update(Err(Error::new(ErrorKind::PermissionDenied, "x")), at(6));
-    assert_eq!(since(&updater), Some(5));
     assert!(updater.state().refusal.is_some());
-    updater.update(snapshot(), at(7));
-    assert_eq!(since(&updater), Some(7));
+    updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(7));
     assert!(updater.state().refusal.is_none());
 }

@@ -1,9 +1,8 @@
-//! When a program begins with the last known state instead of etcd's answer.
+//! When a program starts with the last known state instead of etcd's answer.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use super::{CachedRange, Inner};
+use super::{Handle, Newest};
 use crate::error;
 use crate::key_value::Snapshot;
 use crate::mutex::locked;
@@ -16,7 +15,7 @@ const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// thing after the other must not wait each time.
 const LATER_WAIT: Duration = Duration::from_millis(100);
 
-/// A state from a file.
+/// A last known state.
 #[derive(Clone, Debug)]
 pub(crate) struct Cached {
     pub(crate) snapshot: Snapshot,
@@ -30,21 +29,21 @@ pub(crate) enum Answer<T> {
     Cached(Cached),
 }
 
-/// The first moments of something that follows keys in etcd.
+/// Gives a load, a watch or a view the last known state if etcd's first answer does not come in time.
 #[derive(Debug)]
-pub(crate) struct Beginning {
+pub(crate) struct CacheFallback {
     /// None if there is no cache, and after an answer.
-    range: Option<Arc<Inner>>,
+    range: Option<Handle>,
     was_read: bool,
     /// Both must have passed.
     due: [Deadline; 2],
-    reading: Reading<Result<Option<(Snapshot, Duration)>, String>>,
+    reading: Reading<Result<Option<Cached>, String>>,
 }
 
-impl Beginning {
+impl CacheFallback {
     /// Only a lazy client begins while etcd is unavailable.
-    pub(super) fn new(range: CachedRange) -> Self {
-        let range = range.0.filter(|range| range.directory.is_lazy);
+    pub(super) fn new(range: Option<Handle>) -> Self {
+        let range = range.filter(|range| range.directory.is_lazy);
         let due = range.as_ref().map_or(Deadline::NEVER, |range| {
             *locked(&range.directory.due).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
         });
@@ -96,23 +95,38 @@ impl Beginning {
         }
     }
 
-    /// Reads the file. Ignores one that cannot be used, with a warning.
+    /// Reads the last known state. Ignores a file that cannot be used, with a warning.
     async fn read(&mut self) -> Option<Cached> {
-        let range = Arc::clone(self.range.as_ref().filter(|_| !self.was_read)?);
-        let file = range.file.path();
-        let read = self.reading.result(|| tokio::task::spawn_blocking(move || range.file.read())).await;
+        let range = self.range.clone().filter(|_| !self.was_read)?;
+        let file = range.writer().file.path();
+        let read = self.reading.result(|| tokio::task::spawn_blocking(move || last_known(&range))).await;
         self.was_read = true;
         let file = file.display();
         match read.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(None) => None,
-            Ok(Some((snapshot, age))) => {
+            Ok(Some(cached)) => {
+                let age = cached.age;
                 tracing::warn!(%file, ?age, "etcd does not answer: beginning with the last known state, which may be old");
-                Some(Cached { snapshot, age })
+                Some(cached)
             }
             Err(why) => {
                 tracing::warn!(%file, why, "etcd does not answer, and the last known state cannot be used");
                 None
             }
         }
+    }
+}
+
+/// The newest answer that this client has had, or else the content of the file. Blocks on disk I/O.
+fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
+    // The file is read first, because an answer may arrive meanwhile.
+    let in_file = handle.writer().file.read();
+    let newest = locked(&handle.range.newest).clone();
+    match newest {
+        Newest::Nothing => Ok(in_file?.map(|(snapshot, age)| Cached { snapshot, age })),
+        Newest::Answer { state, current_at, .. } => {
+            Ok(Some(Cached { snapshot: state.snapshot(), age: current_at.elapsed() }))
+        }
+        Newest::Withheld => Ok(None),
     }
 }

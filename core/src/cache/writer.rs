@@ -1,0 +1,186 @@
+//! Writes one cache file in the background: many changes become one write, and a failed write is repeated.
+
+use std::fmt;
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use super::file::CacheFile;
+use super::stamp::Stamp;
+use crate::key_value::Snapshot;
+use crate::mutex::locked;
+use crate::tasks::Tasks;
+use crate::time::{BootTime, Deadline};
+
+/// How long a change waits for further ones, so that thousands of changes are few writes.
+const DELAY: Duration = Duration::from_secs(1);
+/// When a failed write is tried again, for example because the disk was full.
+pub(super) const RETRY_DELAY: Duration = Duration::from_secs(60);
+
+/// The keys and values of a range. They are only copied when they are needed, on a thread for disk I/O.
+#[derive(Clone)]
+pub(crate) struct State {
+    is_empty: bool,
+    snapshot: Arc<dyn Fn() -> Snapshot + Send + Sync>,
+}
+
+impl State {
+    pub(crate) fn new(is_empty: bool, snapshot: impl Fn() -> Snapshot + Send + Sync + 'static) -> Self {
+        Self { is_empty, snapshot: Arc::new(snapshot) }
+    }
+
+    pub(super) fn snapshot(&self) -> Snapshot {
+        (self.snapshot)()
+    }
+}
+
+/// Omits the values, which may be secrets.
+impl fmt::Debug for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("State").field("is_empty", &self.is_empty).finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Writer {
+    pub(super) file: CacheFile,
+    tasks: Tasks,
+    progress: Mutex<Progress>,
+}
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// What the file should contain. None if this client has nothing for it.
+    content: Option<Content>,
+    next: Option<Step>,
+    is_running: bool,
+    /// Whether the last write failed, which is logged once.
+    has_failed: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Content {
+    state: State,
+    stamp: Stamp,
+    /// When it was last known to be the newest.
+    current_at: BootTime,
+}
+
+/// What to do with the file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    /// Set its modification time.
+    Touch,
+    /// Write the content, or remove the file if there is none.
+    Replace,
+}
+
+impl Writer {
+    pub(super) fn new(file: CacheFile, tasks: Tasks) -> Arc<Self> {
+        Arc::new(Self { file, tasks, progress: Mutex::default() })
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        locked(&self.progress).is_running
+    }
+
+    pub(super) fn keep(self: &Arc<Self>, stamp: Stamp, state: State) {
+        let mut progress = locked(&self.progress);
+        if progress.content.as_ref().is_none_or(|content| stamp.supersedes(&content.stamp)) {
+            progress.content = Some(Content { state, stamp, current_at: stamp.received_at });
+            self.schedule(&mut progress, Step::Replace);
+        }
+    }
+
+    pub(super) fn remove(self: &Arc<Self>) {
+        let mut progress = locked(&self.progress);
+        progress.content = None;
+        self.schedule(&mut progress, Step::Replace);
+    }
+
+    /// The content was still the newest at this time.
+    pub(super) fn confirm(self: &Arc<Self>, at: BootTime) {
+        let mut progress = locked(&self.progress);
+        if let Some(content) = progress.content.as_mut().filter(|content| content.current_at < at) {
+            content.current_at = at;
+            self.schedule(&mut progress, Step::Touch);
+        }
+    }
+
+    /// Blocks on disk I/O.
+    pub(super) fn write_if_missing(self: &Arc<Self>) {
+        let is_expected = |progress: &Progress| progress.content.is_some() && progress.next.is_none();
+        let expected = is_expected(&locked(&self.progress));
+        if expected && self.file.is_missing() {
+            let mut progress = locked(&self.progress);
+            if is_expected(&progress) {
+                // Writes the file if it is still missing then.
+                self.schedule(&mut progress, Step::Touch);
+            }
+        }
+    }
+
+    fn schedule(self: &Arc<Self>, progress: &mut Progress, step: Step) {
+        progress.next = progress.next.max(Some(step));
+        if !std::mem::replace(&mut progress.is_running, true) {
+            self.tasks.spawn_cleanup(Arc::clone(self).run());
+        }
+    }
+
+    /// Writes until there is nothing left to do. When the client closes, it writes at once.
+    async fn run(self: Arc<Self>) {
+        let mut delay = DELAY;
+        loop {
+            self.pause(delay).await;
+            // A Go program saves by deleting all keys in one request and writing the new ones in the next.
+            if locked(&self.progress).content.as_ref().is_some_and(|content| content.state.is_empty) {
+                self.pause(DELAY).await;
+            }
+            let (step, content) = {
+                let mut progress = locked(&self.progress);
+                let Some(step) = progress.next.take() else {
+                    progress.is_running = false;
+                    return;
+                };
+                (step, progress.content.clone())
+            };
+            let writer = Arc::clone(&self);
+            let applied = tokio::task::spawn_blocking(move || writer.apply(step, content)).await;
+            let applied = applied.unwrap_or_else(|error| Err(io::Error::other(error)));
+            delay = if applied.is_ok() { DELAY } else { RETRY_DELAY };
+            self.ended(applied);
+        }
+    }
+
+    async fn pause(&self, delay: Duration) {
+        Deadline::after(delay).limit(self.tasks.closing()).await.unwrap_or_default();
+    }
+
+    fn apply(&self, step: Step, content: Option<Content>) -> io::Result<()> {
+        let Some(Content { state, current_at, .. }) = content else { return self.file.remove() };
+        if step == Step::Touch && self.file.touch(current_at.elapsed())? {
+            return Ok(());
+        }
+        self.file.write(state.snapshot(), current_at.elapsed())
+    }
+
+    /// Plans the next attempt after a failure, and logs the first of several.
+    fn ended(&self, applied: io::Result<()>) {
+        let mut progress = locked(&self.progress);
+        let had_failed = std::mem::replace(&mut progress.has_failed, applied.is_err());
+        let Err(error) = applied else { return };
+        if error.kind() == io::ErrorKind::FileTooLarge {
+            if progress.next != Some(Step::Replace) {
+                (progress.content, progress.next) = (None, None);
+            }
+        } else if !self.tasks.is_closing() || progress.next.is_some() {
+            // The file may have an older state, which must not be confirmed.
+            progress.next = Some(Step::Replace);
+        }
+        drop(progress);
+        if !had_failed {
+            let file = self.file.path();
+            tracing::warn!(%error, file = %file.display(), "the last known state cannot be kept for the next start");
+        }
+    }
+}

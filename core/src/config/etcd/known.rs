@@ -1,0 +1,119 @@
+//! What a source has last read or written, and what of that the cache keeps.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use super::leaves::Stored;
+use crate::cache::{CachedRange, Stamp, State};
+use crate::mutex::locked;
+use crate::time::BootTime;
+
+/// What the clones of a source share. Does not keep the client alive.
+pub(super) struct Known {
+    prefix: Arc<str>,
+    newest: Mutex<Option<(Stored, Stamp)>>,
+    /// What the next start begins with if etcd does not answer.
+    pub(super) cache: CachedRange,
+    /// Whether a manager decides what is kept there.
+    pub(super) is_managed: bool,
+    /// The values that were last given to the cache.
+    kept: Mutex<Option<Stored>>,
+    /// Whether the source is reading in the background.
+    pub(super) is_reading: AtomicBool,
+}
+
+impl Known {
+    pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_managed: bool) -> Arc<Self> {
+        let (newest, kept, is_reading) = Default::default();
+        Arc::new(Self { prefix, newest, cache, is_managed, kept, is_reading })
+    }
+
+    pub(super) fn get(&self) -> Option<Stored> {
+        locked(&self.newest).as_ref().map(|(stored, _)| stored.clone())
+    }
+
+    /// Remembers an answer to a request that was sent at `requested_at`, unless a newer one is known: a watch may lag behind
+    /// our own saves and loads.
+    pub(super) fn heard(&self, stored: &Stored, requested_at: BootTime) {
+        let stamp = Stamp::new(stored.revision, requested_at);
+        let before = {
+            let mut newest = locked(&self.newest);
+            if newest.as_ref().is_some_and(|(_, known)| !stamp.supersedes(known)) {
+                return;
+            }
+            newest.replace((stored.clone(), stamp))
+        };
+        warn(&self.prefix, before.as_ref().map(|(stored, _)| stored), stored);
+        if self.cache.is_used() {
+            self.cache.answered(stamp, &self.state(stored));
+        }
+        if !self.is_managed || stored.leaves.is_empty() {
+            self.keep(stored, stamp);
+        }
+    }
+
+    /// As [`Known::heard`], for an answer that no caller gets. A manager cannot validate it before its next start.
+    pub(super) fn heard_late(&self, stored: &Stored, requested_at: BootTime) {
+        self.heard(stored, requested_at);
+        if self.is_managed && is_readable(stored) {
+            self.cache.unmanaged().keep(Stamp::new(stored.revision, requested_at), self.state(stored));
+        }
+    }
+
+    /// Keeps the known values if they are those of the document of `revision`, which a manager has accepted.
+    pub(super) fn approve(&self, revision: i64) {
+        let is_approved = |(stored, _): &(Stored, Stamp)| {
+            stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
+        };
+        let newest = locked(&self.newest).clone();
+        if let Some((stored, stamp)) = newest.filter(is_approved) {
+            self.keep(&stored, stamp);
+        }
+    }
+
+    /// Notes that the known values were still the newest `age` ago, unless the cache has older ones: those are kept in
+    /// place of values that cannot be read, or that a manager has refused.
+    pub(super) fn confirm(&self, age: Duration) {
+        if self.is_kept() {
+            self.cache.confirm(age);
+        }
+    }
+
+    /// Keeps the values for a start without etcd, unless one of them cannot be read.
+    fn keep(&self, stored: &Stored, stamp: Stamp) {
+        if self.cache.is_used() && is_readable(stored) {
+            *locked(&self.kept) = Some(stored.clone());
+            self.cache.keep(stamp, self.state(stored));
+        }
+    }
+
+    fn state(&self, stored: &Stored) -> State {
+        let (stored, prefix) = (stored.clone(), Arc::clone(&self.prefix));
+        State::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
+    }
+
+    fn is_kept(&self) -> bool {
+        let kept = locked(&self.kept).clone();
+        kept.zip(self.get()).is_some_and(|(kept, newest)| kept.leaves == newest.leaves)
+    }
+}
+
+fn is_readable(stored: &Stored) -> bool {
+    stored.leaves.values().all(|leaf| leaf.value.is_ok())
+}
+
+/// Logs the warnings of the values that have changed.
+fn warn(prefix: &str, before: Option<&Stored>, now: &Stored) {
+    for (key, leaf) in now.leaves.iter().filter(|(_, leaf)| !leaf.warnings.is_empty()) {
+        let before = before.and_then(|before| before.leaves.get(key));
+        if before.is_none_or(|before| before.mod_revision != leaf.mod_revision) {
+            for warning in &leaf.warnings {
+                tracing::warn!(key = %format_args!("{prefix}{}", String::from_utf8_lossy(key)), "{warning}");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,62 @@
+//! Keeps the instances of a service in the client's cache.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::discovery::listed_instance::ListedInstance;
+use crate::cache::{CacheFallback, CachedRange, Stamp, State};
+use crate::client::Client;
+use crate::descriptor::Descriptor;
+use crate::error::Error;
+use crate::key_value::{KeyValue, Snapshot};
+use crate::keyspace::Keyspace;
+use crate::time::BootTime;
+
+/// The last known instances of one service. Does not keep the client alive.
+pub(super) struct CachedInstances {
+    range: CachedRange,
+    keyspace: Keyspace,
+}
+
+impl CachedInstances {
+    pub(super) fn new(client: &Client, name: &str) -> Self {
+        let keyspace = client.keyspace().clone();
+        Self { range: client.cache().range(&(keyspace.service(name, "") + "/")), keyspace }
+    }
+
+    /// Keeps the list of `revision`, whose read was sent at `requested_at`. Does not call `instances` without a cache.
+    pub(super) fn keep(&self, revision: i64, requested_at: BootTime, instances: impl FnOnce() -> Arc<[Arc<ListedInstance>]>) {
+        if !self.range.is_used() {
+            return;
+        }
+        let (instances, keyspace) = (instances(), self.keyspace.clone());
+        let state = State::new(instances.is_empty(), move || {
+            let kv = |instance: &Descriptor| KeyValue {
+                key: keyspace.service(&instance.name, &instance.id).into_bytes(),
+                value: instance.to_value(),
+                create_revision: revision,
+                mod_revision: revision,
+                version: 1,
+                lease: 0,
+            };
+            Snapshot { revision, kvs: instances.iter().map(|instance| kv(instance)).collect() }
+        });
+        let stamp = Stamp::new(revision, requested_at);
+        self.range.answered(stamp, &state);
+        self.range.keep(stamp, state);
+    }
+
+    /// See [`CachedRange::confirm`].
+    pub(super) fn confirm(&self, age: Duration) {
+        self.range.confirm(age);
+    }
+
+    /// See [`CachedRange::refused`].
+    pub(super) fn refused(&self, error: &Error) {
+        self.range.refused(error);
+    }
+
+    pub(super) fn fallback(&self) -> CacheFallback {
+        self.range.fallback()
+    }
+}

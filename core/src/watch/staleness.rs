@@ -1,0 +1,132 @@
+//! How old the known state of something watched may be. Every `age()`, the status and the metrics read it here.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::mutex::locked;
+use crate::time::BootTime;
+
+/// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.
+///
+/// The state is current while the watch is connected and its consumer needs no snapshot.
+#[derive(Clone, Debug)]
+pub struct Staleness(Arc<Mutex<State>>);
+
+impl Staleness {
+    /// For a watch that is not connected yet.
+    pub(super) fn new(needs_snapshot: bool) -> Self {
+        Self(Arc::new(Mutex::new(State::new(needs_snapshot, BootTime::now()))))
+    }
+
+    /// Whether changes arrive as they happen.
+    pub(crate) fn is_current(&self) -> bool {
+        locked(&self.0).is_current()
+    }
+
+    /// For how long changes may have been missed. Zero while the state is current.
+    pub(crate) fn age(&self) -> Duration {
+        locked(&self.0).age(BootTime::now())
+    }
+
+    /// As [`Staleness::age`], without the age of a state from the cache. None while the state is current.
+    pub(crate) fn stale_for(&self) -> Option<Duration> {
+        let state = locked(&self.0);
+        (!state.is_current()).then(|| state.since.elapsed())
+    }
+
+    /// Whether the consumer has a state from etcd, and not one from the cache or none.
+    pub(crate) fn has_snapshot(&self) -> bool {
+        locked(&self.0).has_snapshot
+    }
+
+    /// The consumer starts with a state from the cache, which is `age` old.
+    pub(crate) fn start_from_cache(&self, age: Duration) {
+        locked(&self.0).start_from_cache(age, BootTime::now());
+    }
+
+    /// The consumer has applied the last snapshot that it received. Has no effect if there is none to apply.
+    pub(crate) fn snapshot_applied(&self) {
+        locked(&self.0).snapshot_applied();
+    }
+
+    pub(super) fn snapshot_delivered(&self, requested_at: BootTime) {
+        locked(&self.0).snapshot = SnapshotState::Delivered(requested_at);
+    }
+
+    pub(super) fn snapshot_needed(&self) {
+        let mut state = locked(&self.0);
+        state.mark_stale(BootTime::now());
+        state.snapshot = SnapshotState::Needed;
+    }
+
+    pub(super) fn connected(&self) {
+        locked(&self.0).is_connected = true;
+    }
+
+    /// Changes after `since` may be missing.
+    pub(super) fn disconnected(&self, since: BootTime) {
+        locked(&self.0).disconnected(since);
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SnapshotState {
+    Needed,
+    /// The consumer has received one that was requested at this time, and is applying it.
+    Delivered(BootTime),
+    Applied,
+}
+
+/// The decisions, with the time as a parameter.
+#[derive(Debug)]
+struct State {
+    is_connected: bool,
+    snapshot: SnapshotState,
+    has_snapshot: bool,
+    /// While the state is not current: since when.
+    since: BootTime,
+    /// How old a state from the cache was at that time.
+    initial_age: Duration,
+}
+
+impl State {
+    fn new(needs_snapshot: bool, now: BootTime) -> Self {
+        let snapshot = if needs_snapshot { SnapshotState::Needed } else { SnapshotState::Applied };
+        Self { is_connected: false, snapshot, has_snapshot: false, since: now, initial_age: Duration::ZERO }
+    }
+
+    fn is_current(&self) -> bool {
+        self.is_connected && self.snapshot == SnapshotState::Applied
+    }
+
+    fn age(&self, now: BootTime) -> Duration {
+        if self.is_current() { Duration::ZERO } else { now.until(self.since).saturating_add(self.initial_age) }
+    }
+
+    fn mark_stale(&mut self, since: BootTime) {
+        if self.is_current() {
+            self.since = since;
+        }
+    }
+
+    fn disconnected(&mut self, since: BootTime) {
+        self.mark_stale(since);
+        self.is_connected = false;
+    }
+
+    fn start_from_cache(&mut self, age: Duration, now: BootTime) {
+        if !self.has_snapshot {
+            (self.since, self.initial_age) = (now, age);
+        }
+    }
+
+    fn snapshot_applied(&mut self) {
+        if let SnapshotState::Delivered(requested_at) = self.snapshot {
+            (self.snapshot, self.has_snapshot) = (SnapshotState::Applied, true);
+            (self.since, self.initial_age) = (requested_at, Duration::ZERO);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,38 @@
+use super::*;
+
+fn at(seconds: u64) -> BootTime {
+    BootTime::ZERO.plus(Duration::from_secs(seconds))
+}
+
+fn age(state: &State, now: u64) -> u64 {
+    state.age(at(now)).as_secs()
+}
+
+#[test]
+fn the_age_counts_from_the_first_loss_until_the_watch_is_connected_again() {
+    let mut state = State::new(false, at(1));
+    assert_eq!(age(&state, 3), 2, "from the creation");
+    state.is_connected = true;
+    assert_eq!(age(&state, 4), 0);
+    state.disconnected(at(5));
+    state.disconnected(at(7));
+    assert_eq!(age(&state, 9), 4);
+    state.is_connected = true;
+    assert_eq!(age(&state, 10), 0);
+}
+
+#[test]
+fn a_state_from_the_cache_keeps_its_age_until_a_snapshot_is_applied() {
+    let mut state = State::new(true, at(1));
+    state.start_from_cache(Duration::from_secs(1000), at(2));
+    state.is_connected = true;
+    state.snapshot_applied();
+    assert_eq!(age(&state, 3), 1001, "no snapshot was delivered");
+    state.snapshot = SnapshotState::Delivered(at(4));
+    assert_eq!(age(&state, 5), 1003);
+    state.disconnected(at(6));
+    state.snapshot_applied();
+    assert_eq!(age(&state, 7), 3, "as old as the snapshot");
+    state.start_from_cache(Duration::from_secs(1000), at(8));
+    assert_eq!(age(&state, 9), 5);
+}
