@@ -89,13 +89,12 @@ enum Newest {
 
 impl Cache {
     pub(crate) fn new(config: &ClientConfig, addresses: &[Address], tasks: &Tasks) -> Self {
-        let Some(path) = &config.cache_dir else { return Self(None) };
+        let Some(path) = config.cache_path() else { return Self(None) };
         let mut endpoints: Vec<_> = addresses.iter().map(Address::to_string).collect();
         endpoints.sort();
         let user = config.credentials.as_ref().map_or("", |credentials| &credentials.name);
         let directory = Arc::new(Directory {
-            // The program may change its directory later.
-            path: std::path::absolute(path).unwrap_or_else(|_| path.clone()),
+            path,
             cluster: format!("{user}@{}", endpoints.join(",")),
             is_lazy: config.lazy,
             tasks: tasks.clone(),

@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zeroize::Zeroizing;
+
 use crate::cache::Cache;
 use crate::client_config::ClientConfig;
 use crate::contender::ContenderQueue;
@@ -78,6 +80,7 @@ impl Client {
         let unfinished = tasks.clone().terminate_on_drop();
         let transport = Transport::connect(&config, &keyspace, &tasks).await?;
         unfinished.disarm();
+        transport.monitor().metrics().set_labels(&config.metric_labels);
 
         let kv_client = KvClient::new(transport.clone(), tasks.clone(), config.request_timeout);
         let leases = Leases::new(kv_client.clone(), tasks.clone());
@@ -126,6 +129,23 @@ impl Client {
     /// ```
     pub fn below<'a>(&self, parts: impl IntoIterator<Item = &'a str>) -> Range {
         Range::prefix(self.key(parts) + "/")
+    }
+
+    /// Replaces the user's password, or the [file with it](ClientConfig::user_with_password_file). Sends no request.
+    ///
+    /// The client uses it as soon as etcd refuses its token, which etcd does once the password has changed there. Call this
+    /// before that change, or within half of the shortest TTL after it. Then locks, leaderships and instances stay.
+    ///
+    /// # Errors
+    /// InvalidArgument if the client has no user; Closed.
+    pub fn set_password(&self, password: impl Into<String>) -> Result<()> {
+        const OP: &str = "client.set_password";
+        let password = Zeroizing::new(password.into());
+        self.check_open(OP)?;
+        match self.0.transport.set_password(password) {
+            true => Ok(()),
+            false => Err(Error::invalid(OP, "password", "given to a client without a username")),
+        }
     }
 
     /// An `etcd_client` client on the same connections. Its calls also have failover, the auth token and `hasleader`,

@@ -3,11 +3,13 @@
 //! A configuration is plain data. Building one reads no flags, no environment variables and no global state.
 //! [`ClientConfig::validate`] reports all problems at once. Files are read when a configuration is validated and when a
 //! client connects. So are the system's root certificates, where TLS names no authority ([`TlsConfig::ca`]); only they
-//! depend on environment variables.
+//! and a `~` in [`ClientConfig::cache_dir`] depend on environment variables.
 
 mod address;
+mod credentials;
 mod tls;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,8 +18,10 @@ use zeroize::Zeroizing;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
+use crate::monitoring::check_label;
 
 pub(crate) use address::Address;
+pub(crate) use credentials::{Credentials, Password};
 pub use tls::{Pem, TlsConfig};
 pub(crate) use tls::{Tls, TlsMaterial};
 
@@ -63,13 +67,7 @@ pub struct ClientConfig {
     pub(crate) ping_timeout: Duration,
     pub(crate) lazy: bool,
     pub(crate) cache_dir: Option<PathBuf>,
-}
-
-/// A user's name and password. The password is wiped from memory when its last copy is dropped, and is never printed.
-#[derive(Clone)]
-pub(crate) struct Credentials {
-    pub(crate) name: String,
-    pub(crate) password: Zeroizing<String>,
+    pub(crate) metric_labels: BTreeMap<String, String>,
 }
 
 /// A validated configuration: texts are parsed and files are read.
@@ -97,6 +95,7 @@ impl ClientConfig {
             ping_timeout: PING_TIMEOUT,
             lazy: false,
             cache_dir: None,
+            metric_labels: BTreeMap::new(),
         }
     }
 
@@ -111,9 +110,19 @@ impl ClientConfig {
     ///
     /// If the server rejects the user later (the password was changed, the user was deleted), calls fail with
     /// Unauthenticated. The client tries to authenticate again after 1 s, and after each further rejection waits twice
-    /// as long, up to 30 s.
+    /// as long, up to 30 s. [`Client::set_password`](crate::Client::set_password) gives it a new password.
     pub fn user(mut self, name: impl Into<String>, password: impl Into<String>) -> Self {
-        self.credentials = Some(Credentials { name: name.into(), password: Zeroizing::new(password.into()) });
+        self.credentials =
+            Some(Credentials { name: name.into(), password: Password::Given(Zeroizing::new(password.into())) });
+        self
+    }
+
+    /// As [`user`](Self::user), with the password in a file, such as a mounted secret. Line breaks at its end are ignored.
+    ///
+    /// The file is read again whenever the client authenticates. So after the password was changed in etcd and in the file,
+    /// the client continues, and keeps its locks if both changes are made within half of their TTL.
+    pub fn user_with_password_file(mut self, name: impl Into<String>, path: impl Into<PathBuf>) -> Self {
+        self.credentials = Some(Credentials { name: name.into(), password: Password::File(path.into()) });
         self
     }
 
@@ -162,7 +171,7 @@ impl ClientConfig {
     }
 
     /// A directory in which the client keeps the last known instances of services and the last known configurations.
-    /// Default: none.
+    /// Default: none. A `~` as its first component is the home directory.
     ///
     /// If etcd does not answer a [lazy](Self::lazy) client within half a second, service views, configuration sources and
     /// managers begin with them. [`ServiceView::age`](crate::ServiceView::age),
@@ -175,6 +184,26 @@ impl ClientConfig {
     pub fn cache_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.cache_dir = Some(directory.into()).filter(|directory| !directory.as_os_str().is_empty());
         self
+    }
+
+    /// Adds a constant label to all [metrics](crate::Client::metrics), which tells the clients of one program apart. A
+    /// second value for the same name replaces the first.
+    ///
+    /// The name must match `[a-zA-Z_][a-zA-Z0-9_]*`, must not start with `__`, and must not be a label of the metrics.
+    pub fn metric_label(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.metric_labels.insert(name.into(), value.into());
+        self
+    }
+
+    /// The [`cache_dir`](Self::cache_dir) as an absolute path, because the program may change its directory later. None
+    /// also if the home directory is needed and unknown.
+    pub(crate) fn cache_path(&self) -> Option<PathBuf> {
+        let given = self.cache_dir.as_ref()?;
+        let path = match given.strip_prefix("~") {
+            Ok(rest) => std::env::home_dir().filter(|home| home.is_absolute())?.join(rest),
+            Err(_) => given.clone(),
+        };
+        Some(std::path::absolute(&path).unwrap_or(path))
     }
 
     /// Checks the configuration and reports every problem with its field's name. Reads the files that it names.
@@ -223,7 +252,14 @@ impl ClientConfig {
         if self.credentials.as_ref().is_some_and(|credentials| credentials.name.is_empty()) {
             problems.push("username: must not be empty".to_string());
         }
-        if let Some(directory) = &self.cache_dir {
+        if let Some(Credentials { password: Password::File(path), .. }) = &self.credentials {
+            problems.extend(credentials::read_file(path).err());
+        }
+        problems.extend(self.metric_labels.iter().filter_map(|(name, value)| check_label(name, value).err()));
+        if self.cache_dir.is_some() && self.cache_path().is_none() {
+            problems.push("cache_dir: starts with ~, but the home directory is unknown".to_string());
+        }
+        if let Some(directory) = self.cache_path() {
             if directory.as_os_str().as_encoded_bytes().contains(&0) {
                 problems.push("cache_dir: must not contain NUL".to_string());
             } else if directory.exists() && !directory.is_dir() {
@@ -275,6 +311,7 @@ impl fmt::Debug for ClientConfig {
             .field("keep_alive", &(self.ping_interval, self.ping_timeout))
             .field("lazy", &self.lazy)
             .field("cache_dir", &self.cache_dir)
+            .field("metric_labels", &self.metric_labels)
             .finish()
     }
 }

@@ -15,6 +15,7 @@ use crate::txn::{OpResult, Txn, TxnResult};
 use crate::wire::{PutRequest, Request};
 
 mod get_batch;
+mod slot;
 
 pub(crate) use self::get_batch::GetBatcher;
 

@@ -1,4 +1,4 @@
-//! What a client reports about itself: its state and its figures. `client/client_status.rs` returns them.
+//! What a client reports about itself: its state and its metrics. `client/client_status.rs` returns them.
 //!
 //! The parts of the client tell a [`Monitor`] what happens. It keeps counters and a list of what is held, and computes the
 //! rest when somebody asks.
@@ -11,13 +11,15 @@ use crate::error::{Error, printable};
 use crate::mutex::locked;
 use crate::time::unix_seconds;
 
+mod activity;
 mod holdings;
 mod metrics;
 mod status;
 
+use self::activity::Activity;
 use self::holdings::Holdings;
 pub(crate) use self::holdings::{Describe, Kind, Listed};
-pub(crate) use self::metrics::{Metrics, WatchFigures};
+pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 
 /// Collects what a client reports. Clones share it.
@@ -27,6 +29,7 @@ pub(crate) struct Monitor(Arc<Inner>);
 #[derive(Debug, Default)]
 struct Inner {
     metrics: Metrics,
+    activity: Activity,
     holdings: Holdings,
     last_error: Mutex<Option<LastError>>,
 }
@@ -34,6 +37,10 @@ struct Inner {
 impl Monitor {
     pub(crate) fn metrics(&self) -> &Metrics {
         &self.0.metrics
+    }
+
+    pub(crate) fn activity(&self) -> &Activity {
+        &self.0.activity
     }
 
     /// Records that a request has failed.
@@ -53,11 +60,6 @@ impl Monitor {
     /// What the client holds or follows, in the order in which it began.
     pub(crate) fn holdings(&self, kind: Kind) -> Vec<HoldingStatus> {
         self.0.holdings.of(kind)
-    }
-
-    /// The figures in the text format of Prometheus.
-    pub(crate) fn metrics_text(&self, connected: bool) -> String {
-        self.0.metrics.text(&self.0.holdings, connected)
     }
 }
 

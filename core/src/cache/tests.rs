@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::*;
 use super::writer::RETRY_DELAY;
+use super::*;
 use crate::key_value::{KeyValue, Snapshot};
 
 fn config(directory: &std::path::Path) -> ClientConfig {
@@ -77,7 +77,11 @@ async fn a_client_that_has_had_an_answer_never_gets_an_older_state() {
 
     (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
     assert!(locked(&cache.0.as_ref().unwrap().ranges).by_prefix.len() < MAX_RANGES);
-    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, None, "the answer is forgotten, but not that there was one");
+    assert_eq!(
+        fallback_of(&cache.range("/a/").managed()).await,
+        None,
+        "the answer is forgotten, but not that there was one"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -114,12 +118,15 @@ async fn a_state_that_is_too_large_is_encoded_once() {
     let directory = tempfile::tempdir().unwrap();
     let (tasks, encoded) = (Tasks::new(), Arc::new(AtomicUsize::new(0)));
     let count = Arc::clone(&encoded);
-    range(&config(directory.path()), &tasks).keep(stamp(1), State::new(false, move || {
-        count.fetch_add(1, Ordering::Relaxed);
-        let mut snapshot = snapshot(1);
-        snapshot.kvs[0].value = vec![0; 32 << 20];
-        snapshot
-    }));
+    range(&config(directory.path()), &tasks).keep(
+        stamp(1),
+        State::new(false, move || {
+            count.fetch_add(1, Ordering::Relaxed);
+            let mut snapshot = snapshot(1);
+            snapshot.kvs[0].value = vec![0; 32 << 20];
+            snapshot
+        }),
+    );
     tokio::time::sleep(5 * RETRY_DELAY).await;
     close(&tasks).await;
     assert_eq!(encoded.load(Ordering::Relaxed), 1);

@@ -1,4 +1,4 @@
-//! The state of a client and its figures, for the program that has it.
+//! The state of a client and its metrics, for the program that has it.
 
 use super::Client;
 use crate::monitoring::{ClientStatus, Kind, Monitor};
@@ -32,10 +32,11 @@ impl Client {
         }
     }
 
-    /// The figures of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).
-    /// Sends no request. Requests through [`Client::raw`] are not counted.
+    /// The metrics of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).
+    /// Sends no request. Requests through [`Client::raw`] are not counted. [`ClientConfig::metric_label`](crate::ClientConfig::metric_label)
+    /// adds constant labels.
     pub fn metrics(&self) -> String {
-        self.monitor().metrics_text(self.kv_client().transport().connected_since().0)
+        self.monitor().metrics().text(&self.status())
     }
 
     pub(crate) fn monitor(&self) -> &Monitor {

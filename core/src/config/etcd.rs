@@ -243,4 +243,3 @@ impl fmt::Debug for EtcdSource {
         f.debug_struct("EtcdSource").field("prefix", &self.prefix).finish_non_exhaustive()
     }
 }
-

@@ -37,13 +37,7 @@ pub(super) struct ViewUpdater {
 
 impl ViewUpdater {
     pub(super) fn new(tracker: InstanceTracker, last: LastInstances) -> Self {
-        let state = ViewState {
-            instances: Arc::default(),
-            revision: 0,
-            version: 0,
-            kept_until: None,
-            refusal: None,
-        };
+        let state = ViewState { instances: Arc::default(), revision: 0, version: 0, kept_until: None, refusal: None };
         Self { tracker, last, state, changed: false, refusals: 0 }
     }
 

@@ -50,6 +50,8 @@ pub(super) struct Task {
     renew_alone: Box<dyn Fn(Lease) + Send + Sync>,
     /// The number of streams in a row that ended without an answer.
     failures: u32,
+    /// Why the last of them ended.
+    last_failure: Option<Error>,
 }
 
 impl Task {
@@ -61,7 +63,17 @@ impl Task {
         alone: bool,
         renew_alone: Box<dyn Fn(Lease) + Send + Sync>,
     ) -> Self {
-        Self { transport, commands, load, tasks, renewals: Renewals::default(), alone, renew_alone, failures: 0 }
+        Self {
+            transport,
+            commands,
+            load,
+            tasks,
+            renewals: Renewals::default(),
+            alone,
+            renew_alone,
+            failures: 0,
+            last_failure: None,
+        }
     }
 
     /// Runs until all handles are dropped, or until the client closes and stops its tasks.
@@ -147,8 +159,10 @@ impl Task {
             let ended = Error::new(ErrorKind::Unavailable, "lease.keep_alive");
             return Err(ended.with_detail("the server ended the stream"));
         };
-        self.failures = 0;
-        self.renewals.answered(id, ttl, BootTime::now());
+        (self.failures, self.last_failure) = (0, None);
+        let now = BootTime::now();
+        self.transport.monitor().activity().stream_answered(now);
+        self.renewals.answered(id, ttl, now);
         Ok(())
     }
 
@@ -163,12 +177,18 @@ impl Task {
             tracing::warn!(%error, lease = format_args!("{id:x}"), "a lease ended the stream twice and is renewed alone");
             (self.renew_alone)(lease);
         }
-        if error.kind() == ErrorKind::Unauthenticated {
+        let needs_token = error.kind() == ErrorKind::Unauthenticated;
+        // The refusal of the user says more than that of its token.
+        if !needs_token || self.last_failure.as_ref().is_none_or(|last| last.kind() != error.kind()) {
+            self.last_failure = Some(error);
+        }
+        if needs_token {
             // A stream keeps the token it was opened with. The token is renewed once for the whole client.
             let transport = self.transport.clone();
             let refresh = async move { transport.refresh_token(token, Deadline::after(OPENING)).await };
             if let Err(error) = self.meanwhile(refresh).await {
                 tracing::debug!(%error, "token refresh for keep-alives failed");
+                self.last_failure = Some(error);
             }
         }
         if self.failures > 0 {
@@ -192,8 +212,21 @@ impl Task {
     }
 
     fn expire(&mut self, now: BootTime) {
+        let why = match self.last_failure.as_ref().map(Error::kind) {
+            Some(ErrorKind::Unauthenticated) => "etcd refuses the user's name or password",
+            Some(ErrorKind::PermissionDenied) => "etcd denies the user the permission to renew the lease",
+            _ => "no renewal was confirmed in time",
+        };
+        let mut leases = 0;
         for lease in self.renewals.expired(now) {
-            lease.lose("no renewal was confirmed in time");
+            lease.lose(why);
+            leases += 1;
+        }
+        if leases > 0 {
+            let cause = self.transport.why_unavailable().or_else(|| self.last_failure.as_ref().map(Error::to_string));
+            let cause =
+                cause.unwrap_or_else(|| "no renewal has failed: etcd is slow, or this process did not run".to_owned());
+            tracing::warn!(leases, cause, "leases have expired because they could not be renewed");
         }
         self.transport.monitor().metrics().renewals_overdue(self.renewals.take_overdue());
     }

@@ -21,9 +21,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    pub(super) const ALL: [Self; 5] = [Self::Lock, Self::Leadership, Self::Instance, Self::Lease, Self::Watch];
-
-    /// The name in figures.
+    /// The name in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Lock => "lock",
@@ -82,10 +80,6 @@ impl Holdings {
             age_seconds: holding.age().map(|age| age.as_secs_f64()),
         };
         entries.into_iter().map(describe).collect()
-    }
-
-    pub(super) fn count(&self, kind: Kind) -> usize {
-        locked(&self.0).entries.values().filter(|entry| entry.kind == kind).count()
     }
 }
 

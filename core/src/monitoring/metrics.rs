@@ -1,24 +1,51 @@
 //! Counters and histograms, and their text for Prometheus.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
-use std::sync::Mutex;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, OnceLock};
+use std::time::Duration;
 
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder, prometheus_text};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::holdings::{Holdings, Kind};
-use crate::error::{ErrorKind, Result};
+use super::holdings::Kind;
+use super::status::{ClientStatus, HoldingStatus};
+use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
 use crate::mutex::locked;
-use crate::time::BootTime;
 
 /// From a fast local request to the default request timeout, in seconds.
 const BUCKETS: [f64; 14] = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 8.0];
+
+/// How many keys have a series for their age. The oldest ones do, so that an alert misses nothing.
+const MAX_AGES: usize = 100;
+
+/// The labels of the metrics themselves.
+const OWN_LABELS: [&str; 8] = ["operation", "result", "endpoint", "state", "kind", "reason", "key", "le"];
+
+/// The states of an endpoint whose changes are counted.
+const ENDPOINT_STATES: [&str; 2] = ["down", "healthy"];
+
+/// # Errors
+/// Why this cannot be a constant label.
+pub(crate) fn check_label(name: &str, value: &str) -> Result<(), String> {
+    let is_word = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let why = if !is_word || !name.starts_with(|c: char| !c.is_ascii_digit()) || name.starts_with("__") {
+        "is not a valid label name"
+    } else if OWN_LABELS.contains(&name) {
+        "is a label of the metrics themselves"
+    } else if value.contains('\0') {
+        "has a value that contains NUL"
+    } else {
+        return Ok(());
+    };
+    Err(format!("metric_labels: {name:?} {why}"))
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct RequestLabels {
@@ -69,14 +96,14 @@ struct KeyLabels {
     key: String,
 }
 
-/// The figures of all watches together.
+/// The metrics of all watches together.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct WatchFigures {
+pub(crate) struct WatchMetrics {
     received: Counter,
     waiting: Gauge,
 }
 
-impl WatchFigures {
+impl WatchMetrics {
     pub(crate) fn received(&self, changes: usize) {
         self.received.inc_by(changes as u64);
     }
@@ -89,67 +116,59 @@ impl WatchFigures {
     }
 }
 
+/// The counters. Gauges are computed from the client's status when the text is written.
 #[derive(Debug)]
 pub(crate) struct Metrics {
-    /// Locked while the text is written, because some gauges are set right before.
-    registry: Mutex<Registry>,
+    labels: OnceLock<BTreeMap<String, String>>,
     requests: Family<RequestLabels, Histogram, fn() -> Histogram>,
     retries: Family<OperationLabels, Counter>,
     endpoint_changes: Family<EndpointLabels, Counter>,
+    /// The endpoints that have series there.
+    endpoints: Mutex<BTreeSet<String>>,
     late_renewals: Counter,
     losses: Family<LossLabels, Counter>,
     registered_again: Counter,
-    watches: WatchFigures,
-    connected: Gauge,
-    held: Family<KindLabels, Gauge>,
-    ages: Family<KeyLabels, Gauge<f64, AtomicU64>>,
+    watches: WatchMetrics,
 }
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut registry = Registry::with_prefix("gocore_etcd");
-        let requests = Family::new_with_constructor((|| Histogram::new(BUCKETS)) as fn() -> Histogram);
         let metrics = Self {
-            registry: Mutex::default(),
-            requests,
+            labels: OnceLock::new(),
+            requests: Family::new_with_constructor((|| Histogram::new(BUCKETS)) as fn() -> Histogram),
             retries: Family::default(),
             endpoint_changes: Family::default(),
+            endpoints: Mutex::default(),
             late_renewals: Counter::default(),
             losses: Family::default(),
             registered_again: Counter::default(),
-            watches: WatchFigures::default(),
-            connected: Gauge::default(),
-            held: Family::default(),
-            ages: Family::default(),
+            watches: WatchMetrics::default(),
         };
-        let about = "Time of the requests to etcd, retries included, by operation and result";
-        registry.register_with_unit("request_duration", about, Unit::Seconds, metrics.requests.clone());
-        registry.register("request_retries", "Attempts after the first one of a request", metrics.retries.clone());
-        let about = "How often an endpoint was given up or used again";
-        registry.register("endpoint_changes", about, metrics.endpoint_changes.clone());
-        registry.register("late_renewals", "Renewals of leases that were overdue", metrics.late_renewals.clone());
-        let about = "Locks, leaderships and leases that were lost, by reason";
-        registry.register("losses", about, metrics.losses.clone());
-        let about = "How often an instance was registered again after an outage or a deletion";
-        registry.register("instances_registered_again", about, metrics.registered_again.clone());
-        registry.register("watch_events", "Changes that watches received", metrics.watches.received.clone());
-        let about = "Received changes that the program has yet to take";
-        registry.register("watch_events_waiting", about, metrics.watches.waiting.clone());
-        registry.register("connected", "1 while an endpoint answers", metrics.connected.clone());
-        registry.register("held", "What the client holds and follows now", metrics.held.clone());
-        let about =
-            "How old the known state of a service, an election or a configuration may be; 0 while it is current";
-        registry.register_with_unit("age", about, Unit::Seconds, metrics.ages.clone());
-        *locked(&metrics.registry) = registry;
+        // To Prometheus, a series that first appears with 1 has not increased.
+        for kind in [Kind::Lock, Kind::Leadership, Kind::Lease] {
+            for reason in [LossReason::Expired, LossReason::Deleted, LossReason::Closed] {
+                metrics.losses(kind, reason);
+            }
+        }
         metrics
     }
 }
 
 impl Metrics {
+    /// Sets the constant labels. Only the first call has an effect.
+    pub(crate) fn set_labels(&self, labels: &BTreeMap<String, String>) {
+        self.labels.get_or_init(|| labels.clone());
+    }
+
     /// Records the end of a request.
-    pub(crate) fn request<T>(&self, operation: &'static str, begun: BootTime, answer: &Result<T>) {
+    pub(crate) fn request<T>(&self, operation: &'static str, duration: Duration, answer: &error::Result<T>) {
         let result = answer.as_ref().map_or_else(|error| Outcome::Failed(error.kind()), |_| Outcome::Ok);
-        self.requests.get_or_create(&RequestLabels { operation, result }).observe(begun.elapsed().as_secs_f64());
+        let labels = RequestLabels { operation, result };
+        if let Some(histogram) = self.requests.get(&labels) {
+            return histogram.observe(duration.as_secs_f64());
+        }
+        self.requests.get_or_create(&labels).observe(duration.as_secs_f64());
+        self.retries.get_or_create(&OperationLabels { operation }).inc_by(0);
     }
 
     pub(crate) fn retried(&self, operation: &'static str) {
@@ -158,6 +177,8 @@ impl Metrics {
 
     /// Records that an endpoint was given up, or is used again.
     pub(crate) fn endpoint_changed(&self, endpoint: String, state: &'static str) {
+        let mut endpoints = locked(&self.endpoints);
+        endpoints.insert(endpoint.clone());
         self.endpoint_changes.get_or_create(&EndpointLabels { endpoint, state }).inc();
     }
 
@@ -166,38 +187,96 @@ impl Metrics {
     }
 
     pub(crate) fn lost(&self, kind: Kind, reason: LossReason) {
+        self.losses(kind, reason).inc();
+    }
+
+    fn losses(&self, kind: Kind, reason: LossReason) -> Counter {
         let reason = match reason {
             LossReason::Expired => "expired",
             LossReason::Deleted => "deleted",
             LossReason::Closed => "closed",
         };
-        self.losses.get_or_create(&LossLabels { kind: kind.name(), reason }).inc();
+        self.losses.get_or_create(&LossLabels { kind: kind.name(), reason }).clone()
     }
 
     pub(crate) fn registered_again(&self) {
         self.registered_again.inc();
     }
 
-    pub(crate) fn watches(&self) -> &WatchFigures {
+    pub(crate) fn watches(&self) -> &WatchMetrics {
         &self.watches
     }
 
-    /// The text for Prometheus. Several watches of the same key have one age, that of the oldest.
-    pub(super) fn text(&self, holdings: &Holdings, connected: bool) -> String {
-        let registry = locked(&self.registry);
-        self.connected.set(connected.into());
-        for kind in Kind::ALL {
-            let count = i64::try_from(holdings.count(kind)).unwrap_or(i64::MAX);
-            self.held.get_or_create(&KindLabels { kind: kind.name() }).set(count);
-        }
-        self.ages.clear();
-        for watch in holdings.of(Kind::Watch) {
-            let age = self.ages.get_or_create(&KeyLabels { key: watch.key });
-            age.set(age.get().max(watch.age_seconds.unwrap_or_default()));
-        }
+    /// The text for Prometheus.
+    pub(crate) fn text(&self, status: &ClientStatus) -> String {
+        self.set_endpoints(status.endpoints.iter().map(|endpoint| endpoint.address.clone()).collect());
+        let labels = self.labels.get().into_iter().flatten();
+        let labels = labels.map(|(name, value)| (name.clone().into(), value.clone().into()));
+        let mut registry = Registry::with_prefix_and_labels("gocore_etcd", labels);
+        let about = "Time of the requests to etcd, retries included, by operation and result";
+        registry.register_with_unit("request_duration", about, Unit::Seconds, self.requests.clone());
+        registry.register("request_retries", "Attempts after the first one of a request", self.retries.clone());
+        let about = "How often an endpoint was given up or used again";
+        registry.register("endpoint_changes", about, self.endpoint_changes.clone());
+        registry.register("late_renewals", "Renewals of leases that were overdue", self.late_renewals.clone());
+        registry.register("losses", "Locks, leaderships and leases that were lost, by reason", self.losses.clone());
+        let about = "How often an instance was registered again after an outage or a deletion";
+        registry.register("instances_registered_again", about, self.registered_again.clone());
+        registry.register("watch_events", "Changes that watches received", self.watches.received.clone());
+        let about = "Received changes that the program has yet to take";
+        registry.register("watch_events_waiting", about, self.watches.waiting.clone());
+        registry.register("connected", "1 while an endpoint answers", ConstGauge::new(i64::from(status.connected)));
+        registry.register("held", "What the client holds and follows now", held(status));
+        let about =
+            "How old the known state of a service, an election or a configuration may be; 0 while it is current";
+        registry.register_with_unit("age", about, Unit::Seconds, ages(&status.watches));
         let mut text = String::new();
         // Writing to a String cannot fail.
         prometheus_text::encode(&mut text, &registry).unwrap_or_default();
         text
     }
+
+    /// Gives each of these endpoints its series, and removes those of members that have left the cluster.
+    fn set_endpoints(&self, current: BTreeSet<String>) {
+        let mut endpoints = locked(&self.endpoints);
+        for endpoint in endpoints.union(&current) {
+            for labels in ENDPOINT_STATES.map(|state| EndpointLabels { endpoint: endpoint.clone(), state }) {
+                if current.contains(endpoint) {
+                    self.endpoint_changes.get_or_create(&labels).inc_by(0);
+                } else {
+                    self.endpoint_changes.remove(&labels);
+                }
+            }
+        }
+        *endpoints = current;
+    }
+}
+
+/// The status also lists what was lost or released, for as long as the program has its object.
+fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
+    let is_held =
+        |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");
+    let family = Family::<KindLabels, Gauge>::default();
+    for (kind, listed) in [
+        (Kind::Lock, &status.locks),
+        (Kind::Leadership, &status.leaderships),
+        (Kind::Instance, &status.instances),
+        (Kind::Lease, &status.leases),
+        (Kind::Watch, &status.watches),
+    ] {
+        let count = i64::try_from(listed.iter().filter(is_held).count()).unwrap_or(i64::MAX);
+        family.get_or_create(&KindLabels { kind: kind.name() }).set(count);
+    }
+    family
+}
+
+/// Several watches of the same key have one age, that of the oldest.
+fn ages(watches: &[HoldingStatus]) -> Family<KeyLabels, Gauge<f64, AtomicU64>> {
+    let mut by_age: Vec<_> = watches.iter().map(|watch| (watch.age_seconds.unwrap_or_default(), &watch.key)).collect();
+    by_age.sort_by(|(a, _), (b, _)| b.total_cmp(a));
+    let (family, mut keys) = (Family::<KeyLabels, Gauge<f64, AtomicU64>>::default(), BTreeSet::new());
+    for (age, key) in by_age.into_iter().filter(|(_, key)| keys.insert(*key)).take(MAX_AGES) {
+        family.get_or_create(&KeyLabels { key: key.clone() }).set(age);
+    }
+    family
 }

@@ -1,10 +1,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Describe, Kind, Monitor};
+use super::{ClientStatus, Describe, HoldingStatus, Kind, Monitor, check_label};
+use crate::client::Client;
+use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};
 use crate::loss_reason::LossReason;
-use crate::time::BootTime;
 
 struct Thing(&'static str);
 
@@ -32,26 +33,30 @@ fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
     assert!(keys().is_empty());
 }
 
-#[test]
-fn the_text_has_each_figure_and_escapes_keys() {
+#[tokio::test]
+async fn the_text_has_each_metric_and_escapes_keys() {
     let monitor = Monitor::default();
-    let _listed = monitor.list(Kind::Watch, Arc::new(Thing("/a\"b\n")));
+    let mut status = status().await;
+    status.watches.push(holding("/a\"b\n", "behind", 3.0));
+    status.locks.extend(["held", "suspect", "lost", "released"].map(|state| holding("k", state, 0.0)));
     let metrics = monitor.metrics();
-    metrics.request("kv.get", BootTime::now(), &Ok(()));
-    metrics.request::<()>("kv.get", BootTime::now(), &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
+    metrics.request("kv.get", Duration::ZERO, &Ok(()));
+    metrics.request::<()>("kv.get", Duration::ZERO, &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
     metrics.retried("kv.get");
-    metrics.endpoint_changed("http://a:1".to_owned(), "down");
+    metrics.endpoint_changed("http://127.0.0.1:1".to_owned(), "down");
+    metrics.endpoint_changed("http://removed:1".to_owned(), "down");
     metrics.renewals_overdue(2);
     metrics.lost(Kind::Lock, LossReason::Expired);
     metrics.registered_again();
     metrics.watches().received(5);
     metrics.watches().waiting(0, 4);
-    let text = metrics.text(&monitor.0.holdings, true);
+    let text = metrics.text(&status);
+    assert!(!text.contains("removed"), "{text}");
     for line in [
         r#"gocore_etcd_request_duration_seconds_count{operation="kv.get",result="ok"} 1"#,
         r#"gocore_etcd_request_duration_seconds_count{operation="kv.get",result="deadline_exceeded"} 1"#,
         r#"gocore_etcd_request_retries_total{operation="kv.get"} 1"#,
-        r#"gocore_etcd_endpoint_changes_total{endpoint="http://a:1",state="down"} 1"#,
+        r#"gocore_etcd_endpoint_changes_total{endpoint="http://127.0.0.1:1",state="down"} 1"#,
         "gocore_etcd_late_renewals_total 2",
         r#"gocore_etcd_losses_total{kind="lock",reason="expired"} 1"#,
         "gocore_etcd_instances_registered_again_total 1",
@@ -59,9 +64,43 @@ fn the_text_has_each_figure_and_escapes_keys() {
         "gocore_etcd_watch_events_waiting 4",
         "gocore_etcd_connected 1",
         r#"gocore_etcd_held{kind="watch"} 1"#,
-        r#"gocore_etcd_held{kind="lock"} 0"#,
+        r#"gocore_etcd_held{kind="lock"} 2"#,
+        r#"gocore_etcd_held{kind="lease"} 0"#,
+        r#"gocore_etcd_losses_total{kind="leadership",reason="deleted"} 0"#,
+        r#"gocore_etcd_endpoint_changes_total{endpoint="http://127.0.0.1:1",state="healthy"} 0"#,
         r#"gocore_etcd_age_seconds{key="/a\"b\n"} 3"#,
     ] {
         assert!(text.lines().any(|found| found.starts_with(line)), "{line} is missing in\n{text}");
+    }
+}
+
+fn holding(key: &str, state: &'static str, age: f64) -> HoldingStatus {
+    HoldingStatus { key: key.to_owned(), state, since: 0, age_seconds: Some(age) }
+}
+
+/// That of a client with one endpoint, which holds nothing.
+async fn status() -> ClientStatus {
+    // Its tasks never run, because nothing waits on this runtime afterwards.
+    let client = Client::connect(ClientConfig::new(["127.0.0.1:1"]).lazy(true)).await.unwrap();
+    ClientStatus { connected: true, ..client.status() }
+}
+
+#[tokio::test]
+async fn only_the_oldest_of_many_watches_have_a_series_and_each_series_has_the_constant_labels() {
+    let (monitor, mut status) = (Monitor::default(), status().await);
+    status.watches.extend((0..5000).map(|n| holding(&format!("/{}", n / 2), "behind", f64::from(n))));
+    monitor.metrics().set_labels(&[("cluster".to_owned(), "a\"b".to_owned())].into());
+    monitor.metrics().request("kv.get", Duration::ZERO, &Ok(()));
+    let text = monitor.metrics().text(&status);
+    assert_eq!(text.lines().filter(|line| line.starts_with("gocore_etcd_age_seconds")).count(), 100);
+    assert!(text.contains(r#"key="/2499"} 4999"#), "{text}");
+    assert!(text.lines().all(|line| line.starts_with('#') || line.contains(r#"cluster="a\"b""#)), "{text}");
+}
+
+#[test]
+fn a_label_that_would_break_the_text_is_refused() {
+    assert!(check_label("_cluster_2", "any\ntext").is_ok() && check_label("a", "\0").is_err());
+    for name in ["", "2a", "a-b", "ä", "__name__", "kind", "le"] {
+        assert!(check_label(name, "").is_err(), "{name}");
     }
 }

@@ -1,11 +1,13 @@
 //! Gets the user's token from etcd, and renews it when etcd refuses it.
 
+use zeroize::Zeroizing;
+
 use super::error_class;
 use super::handle::{Inner, Transport};
 use super::retry::Call;
 use super::retry_policy::CallKind;
-use super::token::{Granted, TokenVersion};
-use crate::client_config::Credentials;
+use super::token::{Granted, Login, TokenVersion};
+use crate::client_config::Password;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
 use crate::wire::AuthenticateRequest;
@@ -30,6 +32,11 @@ impl Transport {
         self.renew_token(OP, seen, deadline).await
     }
 
+    /// Sets the password with which the next token is requested. Returns false if the client has no user.
+    pub(crate) fn set_password(&self, password: Zeroizing<String>) -> bool {
+        self.0.router.shared.tokens.set_password(Password::Given(password))
+    }
+
     /// The error if a watch was cancelled because of its token: create the watch on a new stream, after renewing the
     /// token if the error is `Unauthenticated`.
     pub(crate) fn stale_token_error(&self, reason: &str) -> Option<Error> {
@@ -40,7 +47,7 @@ impl Transport {
     }
 
     pub(super) async fn renew_token(&self, op: &'static str, seen: TokenVersion, deadline: Deadline) -> Result<()> {
-        let authenticate = |user: Credentials| {
+        let authenticate = |user: Login| {
             let transport = self.clone();
             async move { transport.authenticate(op, user).await }
         };
@@ -48,7 +55,7 @@ impl Transport {
         router.shared.tokens.renew(op, seen, deadline, tasks, authenticate).await
     }
 
-    async fn authenticate(&self, op: &'static str, user: Credentials) -> Result<Granted> {
+    async fn authenticate(&self, op: &'static str, user: Login) -> Result<Granted> {
         let deadline = Deadline::after(self.0.renewal_timeout);
         let call = Call { op, key: &[], deadline, kind: CallKind::Repeatable, sent: None };
         let request = AuthenticateRequest { name: user.name, password: user.password.to_string() };

@@ -1,4 +1,4 @@
-//! One unary request, as the rest of the library sends it: with retries, a new token where necessary, and figures.
+//! One unary request, as the rest of the library sends it: with retries, a new token where necessary, and metrics.
 //!
 //! When several requests are refused with the same stale token, the token is renewed once.
 
@@ -12,7 +12,7 @@ use super::error_class;
 use super::handle::Transport;
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
-use crate::error::{Result, printable};
+use crate::error::{ErrorKind, Result, printable};
 use crate::time::{BootTime, jittered};
 use crate::wire::{Method, Request};
 
@@ -44,7 +44,14 @@ impl Transport {
             true => self.answer(&call, request).await,
             false => Box::pin(self.answer(&call, request)).instrument(span).await,
         };
-        self.monitor().metrics().request(call.op, begun, &answer);
+        let now = BootTime::now();
+        self.monitor().metrics().request(call.op, now.until(begun), &answer);
+        if !answer
+            .as_ref()
+            .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))
+        {
+            self.monitor().activity().request_answered(now);
+        }
         if let Err(error) = &answer {
             self.monitor().failed(error);
         }

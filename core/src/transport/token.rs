@@ -12,9 +12,11 @@ use arc_swap::{ArcSwap, Guard};
 use http::HeaderValue;
 use std::sync::Arc;
 use tokio::sync::{Mutex, OwnedMutexGuard, oneshot};
+use zeroize::Zeroizing;
 
-use crate::client_config::Credentials;
+use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind, Result};
+use crate::mutex::locked;
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 
@@ -37,35 +39,44 @@ pub(super) enum Granted {
 
 /// How long no request authenticates after the server refused the user. The pause doubles after each further refusal.
 /// Otherwise a changed password would cost 80 ms of bcrypt per call, and many clients with watches would load the
-/// server permanently.
+/// server permanently. Another password is tried at once.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(1);
 const MAX_REFUSAL_PAUSE: Duration = Duration::from_secs(30);
 
 pub(super) struct Tokens {
     current: ArcSwap<Token>,
-    credentials: Option<Credentials>,
+    credentials: Option<std::sync::Mutex<Credentials>>,
     /// The last refusal. Locked while a renewal is in flight.
     refusal: Arc<Mutex<Option<Refusal>>>,
 }
 
+/// What an authentication sends.
+pub(super) struct Login {
+    pub(super) name: String,
+    pub(super) password: Zeroizing<String>,
+}
+
 struct Refusal {
     error: Error,
+    password: Zeroizing<String>,
     pause: Duration,
     until: BootTime,
 }
 
 impl Refusal {
-    fn after(last: Option<&Refusal>, error: Error, now: BootTime) -> Self {
+    fn after(last: Option<&Refusal>, error: Error, password: Zeroizing<String>, now: BootTime) -> Self {
+        let last = last.filter(|last| last.password == password);
         let pause = last.map_or(REFUSAL_PAUSE, |last| (last.pause * 2).min(MAX_REFUSAL_PAUSE));
-        Self { error, pause, until: now.plus(pause) }
+        Self { error, password, pause, until: now.plus(pause) }
     }
 }
 
 impl Tokens {
     pub(super) fn new(credentials: Option<Credentials>) -> Arc<Self> {
+        let anchored = |Credentials { name, password }| Credentials { name, password: password.anchored() };
         Arc::new(Self {
             current: ArcSwap::from_pointee(Token { version: TokenVersion(0), header: None }),
-            credentials,
+            credentials: credentials.map(anchored).map(std::sync::Mutex::new),
             refusal: Arc::default(),
         })
     }
@@ -78,6 +89,11 @@ impl Tokens {
         self.credentials.is_some()
     }
 
+    /// Sets the password for the next renewal. Returns false if there is no user.
+    pub(super) fn set_password(&self, password: Password) -> bool {
+        self.credentials.as_ref().map(|credentials| locked(credentials).password = password).is_some()
+    }
+
     /// Renews the token with `authenticate`, in one of `tasks`, if `seen` is still the current one. Does nothing
     /// without a user. The deadline applies only to waiting for the renewal.
     pub(super) async fn renew<F>(
@@ -86,7 +102,7 @@ impl Tokens {
         seen: TokenVersion,
         deadline: Deadline,
         tasks: &Tasks,
-        authenticate: impl Fn(Credentials) -> F,
+        authenticate: impl Fn(Login) -> F,
     ) -> Result<()>
     where
         F: Future<Output = Result<Granted>> + Send + 'static,
@@ -98,16 +114,21 @@ impl Tokens {
                 if self.current().version != seen {
                     return Ok(());
                 }
-                if let Some(Refusal { error, until, .. }) = &*refusal
+                let Credentials { name, password } = locked(credentials).clone();
+                let unreadable = |why| Error::new(ErrorKind::Unauthenticated, op).with_detail(why);
+                let password = password.current().await.map_err(unreadable)?;
+                if let Some(Refusal { error, password: refused, until, .. }) = &*refusal
+                    && *refused == password
                     && BootTime::now() < *until
                 {
                     return Err(error.clone().with_op(op));
                 }
                 let (reply, renewed_by_task) = oneshot::channel();
-                let (tokens, granting) = (Arc::clone(self), authenticate(credentials.clone()));
+                let (tokens, granting) = (Arc::clone(self), authenticate(Login { name, password: password.clone() }));
                 // The receiver no longer exists if all callers have stopped waiting.
-                let renewal =
-                    async move { reply.send(tokens.finish_renewal(op, granting.await, refusal)).unwrap_or_default() };
+                let renewal = async move {
+                    reply.send(tokens.finish_renewal(op, granting.await, password, refusal)).unwrap_or_default()
+                };
                 // The cleanup tasks of a closing client need a token too. Other renewals should end with the client.
                 let closing = tasks.is_closing();
                 if closing {
@@ -134,6 +155,7 @@ impl Tokens {
         &self,
         op: &'static str,
         granted: Result<Granted>,
+        password: Zeroizing<String>,
         mut refusal: OwnedMutexGuard<Option<Refusal>>,
     ) -> Result<()> {
         let renewed = granted.and_then(|granted| {
@@ -144,9 +166,13 @@ impl Tokens {
             Ok(())
         });
         match &renewed {
-            Ok(()) => *refusal = None,
+            Ok(()) if refusal.take().is_some() => tracing::info!("etcd accepts the user again"),
+            Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::Unauthenticated => {
-                *refusal = Some(Refusal::after(refusal.as_ref(), error.clone(), BootTime::now()));
+                if refusal.is_none() && self.current().version != TokenVersion(0) {
+                    tracing::warn!(%error, "etcd refuses the user's name or password, which it has accepted before");
+                }
+                *refusal = Some(Refusal::after(refusal.as_ref(), error.clone(), password, BootTime::now()));
             }
             Err(_) => {}
         }

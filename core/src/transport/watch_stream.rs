@@ -6,11 +6,15 @@
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
+use futures_util::TryFutureExt;
 use http::uri::PathAndQuery;
+use http_body::Frame;
 use prost::Message;
 use tokio::sync::mpsc;
+use tonic::body::Body;
 use tonic::client::Grpc;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder};
 use tonic::{Request, Response, Status, Streaming};
@@ -20,10 +24,12 @@ use super::attempt::Attempt;
 use super::endpoint::EndpointId;
 use super::error_class;
 use super::handle::Transport;
+use super::health::HealthSignal;
 use super::router::{Router, route};
 use super::token::TokenVersion;
 use super::traffic_class::WATCH;
 use crate::error::Result;
+use crate::time::BootTime;
 use crate::wire::{MAX, WatchRequest, WatchResponse};
 
 const OP: &str = "watch";
@@ -40,7 +46,10 @@ pub(crate) struct WatchStream {
 }
 
 /// The answers of a watch stream.
-pub(crate) struct WatchAnswers(Streaming<WatchResponse>);
+pub(crate) struct WatchAnswers {
+    messages: Streaming<WatchResponse>,
+    attempt: Arc<Attempt>,
+}
 
 impl Transport {
     /// Opens a watch stream at the preferred stream endpoint and sends `first`: etcd answers the stream only after
@@ -55,14 +64,15 @@ impl Transport {
         let (requests, mut later) = mpsc::channel(WAITING_REQUESTS);
         let mut first = Some(first);
         let body = futures_util::stream::poll_fn(move |cx| match first.take() {
-            Some(first) => std::task::Poll::Ready(Some(first)),
+            Some(first) => Poll::Ready(Some(first)),
             None => later.poll_recv(cx),
         });
         let attempt = Arc::<Attempt>::default();
         let router = self.router();
         let opened = open(Arc::clone(&router), Arc::clone(&attempt), body).await;
-        let answers = opened.map_err(|status| error_class::into_error(OP, &[], &status))?.into_inner();
-        Ok(WatchStream { requests, answers: WatchAnswers(answers), placement: StreamPlacement { router, attempt } })
+        let messages = opened.map_err(|status| error_class::into_error(OP, &[], &status))?.into_inner();
+        let answers = WatchAnswers { messages, attempt: Arc::clone(&attempt) };
+        Ok(WatchStream { requests, answers, placement: StreamPlacement { router, attempt } })
     }
 }
 
@@ -75,7 +85,15 @@ impl WatchAnswers {
     /// # Cancel safety
     /// Safe: no answer is lost.
     pub(crate) async fn message(&mut self) -> Result<Option<WatchResponse>> {
-        self.0.message().await.map_err(|status| error_class::into_error(OP, &[], &status))
+        let message = self.messages.message().await;
+        // What has arrived so far belongs to this message.
+        self.attempt.has_progressed();
+        message.map_err(|status| error_class::into_error(OP, &[], &status))
+    }
+
+    /// Whether a part of the next answer has arrived since the last call. A large one takes time on a slow network.
+    pub(crate) fn is_receiving(&self) -> bool {
+        self.attempt.has_progressed()
     }
 }
 
@@ -103,6 +121,24 @@ impl StreamPlacement {
         }
     }
 
+    /// Requests a probe of the endpoint, which stays in use meanwhile.
+    pub(crate) fn probe(&self) {
+        if let Some(target) = self.attempt.target() {
+            target.endpoint.report(HealthSignal::Doubt);
+        }
+    }
+
+    /// Whether the endpoint has answered a probe that began after `time`.
+    pub(crate) fn was_alive_after(&self, time: BootTime) -> bool {
+        self.attempt.target().is_some_and(|target| target.endpoint.was_alive_after(time))
+    }
+
+    /// Call this before leaving a silent stream. The next one gets a new connection, and avoids the endpoint until that has
+    /// answered a probe.
+    pub(crate) fn suspect(&self) {
+        self.attempt.suspect();
+    }
+
     /// Returns when the stream should move to another endpoint: the preferred endpoint is a different one, renewals are
     /// answered there, and it stayed preferred for a pause. The pause grows with `times`, the number of moves that did
     /// not help.
@@ -128,12 +164,35 @@ async fn open(
 ) -> Result<Response<Streaming<WatchResponse>>, Status> {
     let route = tower::service_fn(move |request| {
         let carried = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
+        let attempt = Arc::clone(&attempt);
+        let carried = carried.map_ok(|response| response.map(|inner| ObservedBody { inner, attempt }));
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.
         let carried: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(carried);
         carried
     });
     let mut grpc = Grpc::new(route).max_decoding_message_size(MAX);
     grpc.streaming(Request::new(body), PathAndQuery::from_static(WATCH), WatchCodec).await
+}
+
+/// Records each part of the answers that arrives.
+struct ObservedBody {
+    inner: Body,
+    attempt: Arc<Attempt>,
+}
+
+impl http_body::Body for ObservedBody {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = ready!(Pin::new(&mut self.inner).poll_frame(cx));
+        self.attempt.mark_progress();
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.inner.is_end_stream()
+    }
 }
 
 struct WatchCodec;

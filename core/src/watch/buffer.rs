@@ -71,7 +71,7 @@ impl Buffer {
     /// Returns true if the consumer has just become too slow to get every change. This happens only once until it has
     /// caught up.
     pub(super) fn push(&self, changes: Vec<Change>) -> bool {
-        self.target.figures.received(changes.len());
+        self.target.metrics.received(changes.len());
         self.change(|queue| queue.push(changes, MAX_CHANGES, MAX_BYTES))
     }
 
@@ -110,7 +110,7 @@ impl Buffer {
         if queue.overtaken.is_some() && !was_overtaken {
             self.target.staleness.snapshot_needed();
         }
-        self.target.figures.waiting(before, queue.changes.len());
+        self.target.metrics.waiting(before, queue.changes.len());
         let consumer = queue.consumer.take();
         drop(queue);
         if let Some(consumer) = consumer {
@@ -133,7 +133,7 @@ impl Buffer {
             let before = queue.changes.len();
             match queue.take() {
                 Some(taken) => {
-                    self.target.figures.waiting(before, queue.changes.len());
+                    self.target.metrics.waiting(before, queue.changes.len());
                     Poll::Ready(taken)
                 }
                 None => {
@@ -147,7 +147,7 @@ impl Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        self.target.figures.waiting(self.queue().changes.len(), 0);
+        self.target.metrics.waiting(self.queue().changes.len(), 0);
     }
 }
 

@@ -4,6 +4,8 @@
 //! their positions, and no event is lost. So the task also opens a new stream when the token has become stale, and when
 //! the keep-alives have moved to another endpoint.
 //!
+//! A stream that is silent is asked for a sign of life, and left if there is none (`heartbeat.rs`).
+//!
 //! Each creation has a time limit. If etcd answers other requests, but not the creation of a watch, the watch reads a
 //! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the answer if etcd refuses
 //! a watch, for example because the token that the proxy uses has expired.
@@ -16,6 +18,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
+use self::heartbeat::{Action, Heartbeat, PROBE_TIMEOUT, Question};
 use self::requests::{Request, Requests};
 pub(super) use self::watch_ids::FIRST_ID;
 use self::watch_ids::WatchIds;
@@ -27,6 +30,7 @@ use crate::time::{BootTime, Deadline, jittered, sleep_until};
 use crate::transport::{TokenVersion, Transport, WatchStream};
 use crate::wire::{WatchRequest, WatchResponse};
 
+mod heartbeat;
 mod requests;
 mod watch_ids;
 
@@ -155,13 +159,17 @@ impl Task {
         let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
         let mut ids = WatchIds::default();
         ids.sent(first.id());
-        let Ok(opened) = limit.limit(self.transport.watch(first.request())).await else {
+        let (first_start, first) = (first.start_revision(), first.request());
+        let Ok(opened) = limit.limit(self.transport.watch(first)).await else {
             self.check_unanswered(&mut requests, &mut ids).await?;
             return Err(failed("no answer to a new watch stream"));
         };
         let WatchStream { requests: sender, mut answers, placement } = opened?;
         self.misplaced = if placement.is_at_stream_endpoint() { 0 } else { self.misplaced.saturating_add(1) };
         let mut moved = pin!(placement.is_over(self.misplaced));
+        let mut heartbeat = Heartbeat::new(BootTime::now());
+        heartbeat.creation_sent(first_start);
+        let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.
         let mut later: VecDeque<(BootTime, i64)> = VecDeque::new();
 
@@ -187,6 +195,11 @@ impl Task {
                 biased;
                 answer = answers.message() => {
                     let answer = answer?.ok_or_else(|| failed("the server ended the stream"))?;
+                    let (now, revision) = (BootTime::now(), answer.header.as_ref().map_or(0, |header| header.revision));
+                    self.transport.monitor().activity().stream_answered(now);
+                    if heartbeat.answered(revision, answer.created && answer.canceled, now) {
+                        continue;
+                    }
                     match self.answered(answer, &mut ids, placement.token())? {
                         FollowUp::Nothing => {}
                         FollowUp::Cancel(id) => requests.push(Request::Cancel(id)),
@@ -214,13 +227,38 @@ impl Task {
                     refused.iter().for_each(|watch| watch.overtaken(Cause::Refused));
                 }
                 () = overdue.passed() => self.check_unanswered(&mut requests, &mut ids).await?,
+                () = &mut tick => {
+                    let now = BootTime::now();
+                    if self.watches.is_empty() || answers.is_receiving() {
+                        heartbeat.heard(now);
+                    }
+                    match heartbeat.tick(ids.server(), now) {
+                        Action::Wait | Action::Ask(Question::PendingCreation) => {}
+                        // If the queue is full, the connection takes nothing, and no answer will come.
+                        Action::Ask(Question::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
+                        Action::Ask(Question::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
+                        Action::Ask(Question::Probe) => placement.probe(),
+                        // A probe that was running already takes the place of ours.
+                        Action::Unanswered(Question::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
+                            heartbeat.heard(at);
+                        }
+                        Action::Unanswered(..) => {
+                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.heard_at()));
+                            placement.suspect();
+                            tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
+                            return Err(failed("no sign of life"));
+                        }
+                    }
+                    tick.set(sleep_until(heartbeat.due()));
+                }
                 // If another branch finishes first, nothing was sent: tokio's `send` is cancel safe.
                 sent = sending => {
                     sent.map_err(|_| failed("the stream has ended"))?;
                     if requests.cancellations.pop_front().is_none()
                         && let Some(id) = requests.creations.pop_front()
-                        && self.watches.contains_key(&id)
+                        && let Some(watch) = self.watches.get(&id)
                     {
+                        heartbeat.creation_sent(watch.start_revision());
                         ids.sent(id);
                     }
                 }

@@ -97,6 +97,11 @@ impl Subscription {
         }
     }
 
+    /// The stream is given up. Its last sign of life was at `heard_at`.
+    pub(super) fn fell_silent(&self, heard_at: BootTime) {
+        self.buffer.set_disconnected_since(Some(heard_at));
+    }
+
     /// The server refused the watch, or ended it.
     pub(super) fn refused(&mut self, reason: &str) {
         self.is_answered = true;
@@ -115,9 +120,12 @@ impl Subscription {
         self.overtaken(Cause::Unanswered);
     }
 
+    pub(super) fn start_revision(&self) -> i64 {
+        self.cursor.start().unwrap_or(NOW)
+    }
+
     pub(super) fn request(&self) -> WatchRequest {
-        let start = self.cursor.start().unwrap_or(NOW);
         let target = &self.buffer.target;
-        WatchRequest::create(self.id, &target.key, &target.end, start, target.prev_kv)
+        WatchRequest::create(self.id, &target.key, &target.end, self.start_revision(), target.prev_kv)
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::staleness::Staleness;
 use crate::error::printable;
-use crate::monitoring::{Describe, WatchFigures};
+use crate::monitoring::{Describe, WatchMetrics};
 use crate::range::Range;
 
 /// What is watched. The watch and its subscriptions share it.
@@ -15,13 +15,13 @@ pub(super) struct Target {
     /// Whether each change contains the previous key-value pair.
     pub(super) prev_kv: bool,
     pub(super) staleness: Staleness,
-    pub(super) figures: WatchFigures,
+    pub(super) metrics: WatchMetrics,
 }
 
 impl Target {
     /// Only the key and the end of `range` matter.
-    pub(super) fn new(range: Range, prev_kv: bool, staleness: Staleness, figures: WatchFigures) -> Self {
-        Self { key: range.key, end: range.end, prev_kv, staleness, figures }
+    pub(super) fn new(range: Range, prev_kv: bool, staleness: Staleness, metrics: WatchMetrics) -> Self {
+        Self { key: range.key, end: range.end, prev_kv, staleness, metrics }
     }
 }
 

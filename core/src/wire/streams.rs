@@ -28,6 +28,8 @@ pub(crate) struct WatchRequest {
     create: Option<WatchCreateRequest>,
     #[prost(message, optional, tag = "2")]
     cancel: Option<WatchCancelRequest>,
+    #[prost(message, optional, tag = "3")]
+    progress: Option<()>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -65,11 +67,22 @@ impl WatchRequest {
             prev_kv,
             watch_id: id,
         };
-        Self { create: Some(create), cancel: None }
+        Self { create: Some(create), ..Self::default() }
     }
 
     pub(crate) fn cancel(id: i64) -> Self {
-        Self { create: None, cancel: Some(WatchCancelRequest { watch_id: id }) }
+        Self { cancel: Some(WatchCancelRequest { watch_id: id }), ..Self::default() }
+    }
+
+    /// Asks for one progress notification for the whole stream.
+    pub(crate) fn progress() -> Self {
+        Self { progress: Some(()), ..Self::default() }
+    }
+
+    /// A creation that etcd refuses, because the range is empty. For the start revision, etcd 3.7 refuses it even before it
+    /// looks at the token.
+    pub(crate) fn empty_watch() -> Self {
+        Self::create(0, b"0", b"0", -1, false)
     }
 }
 

@@ -60,7 +60,8 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
     assert!(manager.last_error().is_some());
     let ages = || client.status().watches.into_iter().filter_map(|watch| watch.age_seconds);
-    eventually(SOON, "the status has these ages", async || ages().all(|age| age >= DAY.as_secs_f64()).then_some(())).await;
+    eventually(SOON, "the status has these ages", async || ages().all(|age| age >= DAY.as_secs_f64()).then_some(()))
+        .await;
 
     // What has not changed is not reported.
     server.thaw();

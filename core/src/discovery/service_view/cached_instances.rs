@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::discovery::listed_instance::ListedInstance;
 use crate::cache::{CacheFallback, CachedRange, Stamp, State};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
+use crate::discovery::listed_instance::ListedInstance;
 use crate::error::Error;
 use crate::key_value::{KeyValue, Snapshot};
 use crate::keyspace::Keyspace;
@@ -25,7 +25,12 @@ impl CachedInstances {
     }
 
     /// Keeps the list of `revision`, whose read was sent at `requested_at`. Does not call `instances` without a cache.
-    pub(super) fn keep(&self, revision: i64, requested_at: BootTime, instances: impl FnOnce() -> Arc<[Arc<ListedInstance>]>) {
+    pub(super) fn keep(
+        &self,
+        revision: i64,
+        requested_at: BootTime,
+        instances: impl FnOnce() -> Arc<[Arc<ListedInstance>]>,
+    ) {
         if !self.range.is_used() {
             return;
         }

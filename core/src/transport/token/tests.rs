@@ -9,13 +9,13 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use super::{Granted, Refusal, Tokens};
-use crate::client_config::Credentials;
+use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind};
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 
 fn tokens() -> (Arc<Tokens>, Tasks) {
-    let password = Zeroizing::new("secret".to_string());
+    let password = Password::Given(Zeroizing::new("secret".to_string()));
     (Tokens::new(Some(Credentials { name: "app".to_string(), password })), Tasks::new())
 }
 
@@ -49,7 +49,7 @@ async fn many_who_were_refused_authenticate_once() {
 }
 
 #[tokio::test]
-async fn a_refused_user_is_not_asked_about_again_at_once() {
+async fn a_refused_user_is_not_asked_about_again_at_once_unless_the_password_is_new() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let refused = |_| async { Err(Error::new(ErrorKind::Unauthenticated, "test")) };
@@ -57,13 +57,16 @@ async fn a_refused_user_is_not_asked_about_again_at_once() {
     let again =
         tokens.renew("second", seen, soon(), &tasks, |_| async { unreachable!("not asked") }).await.unwrap_err();
     assert_eq!((again.kind(), again.op()), (ErrorKind::Unauthenticated, "second"));
+    tokens.set_password(Password::Given(Zeroizing::new("another".to_string())));
+    tokens.renew("third", seen, soon(), &tasks, |_| async { Ok(Granted::Token("t".to_string())) }).await.unwrap();
 }
 
 #[test]
 fn each_refusal_holds_twice_as_long_as_the_one_before_up_to_half_a_minute() {
     let error = || Error::new(ErrorKind::Unauthenticated, "test");
-    let first = Refusal::after(None, error(), BootTime::ZERO);
-    let refusals = successors(Some(first), |last| Some(Refusal::after(Some(last), error(), last.until)));
+    let first = Refusal::after(None, error(), Zeroizing::default(), BootTime::ZERO);
+    let refusals =
+        successors(Some(first), |last| Some(Refusal::after(Some(last), error(), Zeroizing::default(), last.until)));
     let holds: Vec<_> = refusals.take(7).map(|refusal| refusal.pause.as_secs()).collect();
     assert_eq!(holds, [1, 2, 4, 8, 16, 30, 30]);
 }

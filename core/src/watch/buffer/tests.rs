@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::monitoring::WatchFigures;
+use crate::monitoring::WatchMetrics;
 use crate::range::Range;
 use crate::watch::Staleness;
 
@@ -71,7 +71,10 @@ fn that_a_consumer_is_slow_is_said_once_until_it_has_caught_up() {
 
 #[test]
 fn only_a_change_of_the_connection_is_told() {
-    let buffer = Buffer::new(Some(false), Arc::new(Target::new(Range::key("k"), false, Staleness::new(false), WatchFigures::default())));
+    let buffer = Buffer::new(
+        Some(false),
+        Arc::new(Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default())),
+    );
     buffer.connected(false);
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), None);
     buffer.connected(true);

@@ -7,6 +7,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use super::heartbeat::Server;
 use crate::wire::WatchResponse;
 
 /// The lowest id of our watches. It is higher than any number that a proxy reaches on one stream.
@@ -83,6 +84,11 @@ impl WatchIds {
     /// Whether the server has created a watch with an id of its own, as etcd's gRPC proxy does.
     pub(super) fn ignores_ours(&self) -> bool {
         self.ignores_ours
+    }
+
+    pub(super) fn server(&self) -> Server {
+        let is_creating = !self.creating.is_empty();
+        Server { is_etcd: self.uses_ours, has_watches: !self.created.is_empty(), is_creating }
     }
 
     /// The next watch that the server has refused to create, with the reason.

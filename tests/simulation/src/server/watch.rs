@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 use super::Member;
 use crate::chance;
 use crate::grpc::{Answers, Gone, Requests};
-use crate::refusal;
+use crate::refusal::{self, Refusal};
 use crate::store::{Store, contains};
 use crate::users::KeyRange;
 
@@ -18,6 +18,7 @@ struct Watch {
     end: Vec<u8>,
     prev_kv: bool,
     notifies_progress: bool,
+    start: i64,
     /// The revision of the last change that was sent or skipped.
     seen: i64,
     quiet_since: Instant,
@@ -78,10 +79,13 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
             Some(Ok(PbWatchRequest { request_union: Some(request) })) => match request {
                 PbWatchRequestUnion::CreateRequest(create) => {
                     let range = KeyRange(create.key.clone(), create.range_end.clone());
-                    if let Err(refusal) = member.caller().and_then(|caller| member.cluster.permit(caller, &[range])) {
+                    let permitted = member.caller().and_then(|caller| member.cluster.permit(caller, &[range]));
+                    let is_empty = !matches!(create.range_end[..], [] | [0]) && create.key >= create.range_end;
+                    if permitted.is_err() || is_empty {
                         let mut refused =
                             PbWatchResponse { created: true, canceled: true, ..member.response(-1, revision) };
-                        refused.cancel_reason = refusal.in_words();
+                        refused.cancel_reason =
+                            permitted.map_or_else(Refusal::in_words, |_| "mvcc: watcher range is empty".to_owned());
                         answers.send(&refused)?;
                         continue;
                     }
@@ -97,6 +101,7 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                         end: create.range_end,
                         prev_kv: create.prev_kv,
                         notifies_progress: create.progress_notify,
+                        start: create.start_revision,
                         seen,
                         quiet_since: now,
                         created: Some(Instant::now() + late),
@@ -109,7 +114,12 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                             .send(&PbWatchResponse { canceled: true, ..member.response(cancel.watch_id, revision) })?;
                     }
                 }
-                PbWatchRequestUnion::ProgressRequest(_) => answers.send(&member.response(-1, revision))?,
+                PbWatchRequestUnion::ProgressRequest(_) => {
+                    // etcd does not answer if there is no watch, or if one starts after the revision of the store.
+                    if !watches.is_empty() && watches.values().all(|watch| watch.start <= revision) {
+                        answers.send(&member.response(-1, revision))?;
+                    }
+                }
             },
             Some(Ok(_)) => {}
         }

@@ -1,0 +1,67 @@
+//! A user's name and password.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use zeroize::Zeroizing;
+
+/// A larger file is not a password.
+const MAX_FILE_BYTES: usize = 4096;
+
+#[derive(Clone)]
+pub(crate) struct Credentials {
+    pub(crate) name: String,
+    pub(crate) password: Password,
+}
+
+/// A password is wiped from memory when its last copy is dropped, and is never printed.
+#[derive(Clone)]
+pub(crate) enum Password {
+    Given(Zeroizing<String>),
+    /// Read for each authentication.
+    File(PathBuf),
+}
+
+impl Password {
+    /// The same password, also after the program has changed its directory.
+    pub(crate) fn anchored(self) -> Self {
+        match self {
+            Self::File(path) => Self::File(std::path::absolute(&path).unwrap_or(path)),
+            given => given,
+        }
+    }
+
+    /// The password as it is now.
+    ///
+    /// # Errors
+    /// Why its file cannot be used.
+    pub(crate) async fn current(self) -> Result<Zeroizing<String>, String> {
+        match self {
+            Self::Given(password) => Ok(password),
+            Self::File(path) => tokio::task::spawn_blocking(move || read_file(&path))
+                .await
+                .unwrap_or_else(|error| Err(format!("password_file: {error}"))),
+        }
+    }
+}
+
+/// The content of the file without the line break at its end. Blocks on disk I/O.
+///
+/// # Errors
+/// Why the file cannot be used. The path is left out, because it may be a password that was given in the wrong place.
+pub(super) fn read_file(path: &Path) -> Result<Zeroizing<String>, String> {
+    let unreadable = |error| format!("password_file: cannot be read: {error}");
+    // Opening a named pipe would block until somebody writes to it.
+    if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
+        return Err("password_file: is not a file".to_owned());
+    }
+    // Large enough, so that growing leaves no copy behind.
+    let mut content = Zeroizing::new(Vec::with_capacity(2 * MAX_FILE_BYTES));
+    let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut content));
+    if read.map_err(unreadable)? > MAX_FILE_BYTES {
+        return Err(format!("password_file: is larger than {MAX_FILE_BYTES} bytes"));
+    }
+    let text = std::str::from_utf8(&content).map_err(|_| "password_file: is not UTF-8")?;
+    Ok(Zeroizing::new(text.trim_end_matches(['\n', '\r']).to_owned()))
+}

@@ -1,0 +1,44 @@
+//! Waits for a slot of a concurrency limit, for as long as etcd answers those that come first.
+
+use std::pin::pin;
+
+use super::KvClient;
+use crate::concurrency_limit::{ConcurrencyLimit, Turn};
+use crate::error::{Error, ErrorKind, Result};
+use crate::time::{BootTime, Deadline};
+
+impl KvClient {
+    /// Waits until `limit` has room. Returns the slot and the deadline of the first request in it.
+    ///
+    /// The request timeout counts from this call or from etcd's last answer to any request, whichever is later. So a burst
+    /// on a slow etcd succeeds, and a burst on an unavailable one fails together.
+    ///
+    /// # Errors
+    /// DeadlineExceeded at that time, or at the deadline of the operation.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Turn<'a>, Deadline)> {
+        let started = BootTime::now();
+        let deadline = || {
+            let silence = started.max(self.transport.monitor().activity().last_result()).elapsed();
+            self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))
+        };
+        // Kept across timeouts, because it has our place in the queue.
+        let mut turn = pin!(limit.turn());
+        loop {
+            let turn = deadline().limit(&mut turn).await;
+            match (turn, deadline()) {
+                (_, deadline) if deadline.has_passed() => break,
+                (Ok(turn), deadline) => return Ok((turn, deadline)),
+                (Err(_), _) => {}
+            }
+        }
+        let (kind, why) = match self.transport.why_unavailable() {
+            Some(causes) => (ErrorKind::Unavailable, format!("no endpoint could be reached: {causes}")),
+            None => (ErrorKind::DeadlineExceeded, "etcd has not answered the calls that come first".to_owned()),
+        };
+        Err(Error::new(if self.deadline.has_passed() { ErrorKind::DeadlineExceeded } else { kind }, self.op)
+            .with_detail(why))
+    }
+}

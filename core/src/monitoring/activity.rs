@@ -1,0 +1,32 @@
+//! When etcd has last answered this client.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::time::BootTime;
+
+/// Times in nanoseconds of the clock of [`BootTime`]; 0 for never.
+#[derive(Debug, Default)]
+pub(crate) struct Activity {
+    request: AtomicU64,
+    stream: AtomicU64,
+}
+
+impl Activity {
+    pub(crate) fn request_answered(&self, now: BootTime) {
+        self.request.store(now.as_nanos(), Ordering::Relaxed);
+    }
+
+    pub(crate) fn stream_answered(&self, now: BootTime) {
+        self.stream.store(now.as_nanos(), Ordering::Relaxed);
+    }
+
+    /// When a request last got its result from etcd.
+    pub(crate) fn last_result(&self) -> BootTime {
+        BootTime::from_nanos(self.request.load(Ordering::Relaxed))
+    }
+
+    /// The same, including renewals and the messages of watches.
+    pub(crate) fn last_message(&self) -> BootTime {
+        self.last_result().max(BootTime::from_nanos(self.stream.load(Ordering::Relaxed)))
+    }
+}

@@ -1,0 +1,55 @@
+use super::*;
+
+const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating: false };
+
+fn at(millis: u64) -> BootTime {
+    BootTime::ZERO.plus(Duration::from_millis(millis))
+}
+
+/// The next thing to do, and when.
+fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, BootTime) {
+    loop {
+        let now = heartbeat.due();
+        match heartbeat.tick(server, now) {
+            Action::Wait => {}
+            action => return (action, now),
+        }
+    }
+}
+
+#[test]
+fn a_stream_is_asked_after_three_seconds_of_silence_and_given_up_within_six() {
+    let mut heartbeat = Heartbeat::new(at(0));
+    heartbeat.answered(5, false, at(1000));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(Question::Progress), at(4000)));
+    heartbeat.answered(5, false, at(4001));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(Question::Progress), at(7001)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Unanswered(Question::Progress, at(7001)), at(9501)));
+}
+
+#[test]
+fn no_progress_is_requested_that_etcd_would_not_report() {
+    let mut heartbeat = Heartbeat::new(at(0));
+    heartbeat.creation_sent(6);
+    assert!(!heartbeat.answered(5, true, at(0)), "the refusal of a real watch");
+    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Ask(Question::EmptyWatch));
+    assert!(heartbeat.answered(6, true, at(3001)));
+    for (server, question) in [
+        (ETCD, Question::Progress),
+        (Server { is_creating: true, ..ETCD }, Question::PendingCreation),
+        (Server { has_watches: false, ..ETCD }, Question::EmptyWatch),
+        (Server { is_etcd: false, ..ETCD }, Question::Probe),
+    ] {
+        let (action, now) = next(&mut heartbeat, server);
+        assert_eq!(action, Action::Ask(question));
+        heartbeat.heard(now);
+    }
+}
+
+#[test]
+fn a_process_that_was_suspended_gives_the_answer_its_time() {
+    let mut heartbeat = Heartbeat::new(at(0));
+    next(&mut heartbeat, ETCD);
+    assert_eq!(heartbeat.tick(ETCD, at(60_000)), Action::Wait);
+    assert_eq!(next(&mut heartbeat, ETCD).1, at(62_500));
+}
