@@ -40,6 +40,7 @@ mod withdrawal;
 
 pub(crate) use self::owner::Owner;
 use self::queue_entry::{Entered, QueueEntry};
+use self::withdrawal::Withdrawals;
 
 /// What the contenders of one client need. Clones share it.
 #[derive(Clone)]
@@ -48,6 +49,7 @@ pub(crate) struct ContenderQueue {
     tasks: Tasks,
     sessions: Sessions,
     watches: Watches,
+    withdrawals: Withdrawals,
 }
 
 /// The parameters of one attempt to acquire.
@@ -67,7 +69,7 @@ pub(crate) struct AcquireRequest<'a> {
 
 impl ContenderQueue {
     pub(crate) fn new(kv_client: KvClient, tasks: Tasks, sessions: Sessions, watches: Watches) -> Self {
-        Self { kv_client, tasks, sessions, watches }
+        Self { kv_client, tasks, sessions, watches, withdrawals: Withdrawals::default() }
     }
 
     /// Enters the queue and waits until this contender is the owner.
@@ -87,6 +89,7 @@ impl ContenderQueue {
     }
 
     /// Acquires at once or not at all. If there is already a contender, this only reads and does not affect others.
+    /// It first waits for the keys that this client is deleting from the queue, which are contenders no longer.
     ///
     /// # Cancel safety
     /// As for [`ContenderQueue::acquire`].
@@ -118,6 +121,10 @@ impl ContenderQueue {
     async fn look_and_queue(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         let queue = format!("{}/", request.key);
         let kv_client = self.kv_client.clone().named(request.op).until(request.deadline);
+        request.deadline.limit(self.withdrawals.finished(&queue)).await.map_err(|_| {
+            let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
+            kv_client.transport().expired(error.with_detail("this client is still releasing it"))
+        })?;
         let first = Range::prefix(queue.as_str()).order(Order::OldestCreated).limit(1).keys_only();
         let found = kv_client.list(first).await.map_err(|error| error.or_key(request.key))?.kvs;
         if queue::extreme(&kv_client, &queue, found, 0, i64::MAX, Order::OldestCreated).await?.is_some() {

@@ -88,7 +88,7 @@ impl Client {
     /// Acquires the lock `key` if nobody holds it or waits for it, else returns None. Never delays a waiter.
     ///
     /// The arguments are those of [`Client::lock`]. It waits for no other owner; the whole call has the client's
-    /// request timeout.
+    /// request timeout. If this client has just dropped the lock, the call waits until that release has finished.
     ///
     /// 1 request and no proposal if somebody holds the lock or waits for it, else 2 requests and 1 proposal; more for a
     /// new TTL, as for [`Client::lock`].

@@ -89,9 +89,11 @@ impl Drop for QueueEntry {
         let kv_client = self.contenders.kv_client.clone().named("contender.withdraw").for_cleanup();
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone());
         let name = (!mistake!("name-free-before-its-key-is-gone")).then_some(name);
+        let withdrawal = self.contenders.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
         self.contenders.tasks.spawn_cleanup(async move {
             withdraw(&kv_client, &session, &key, presence).await;
             gone.cancel();
+            drop(withdrawal);
             drop(name);
         });
     }

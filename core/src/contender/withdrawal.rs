@@ -1,9 +1,14 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
 
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
+use crate::mutex::locked;
 use crate::session::{Session, delete_created_until};
 use crate::time::{Backoff, BootTime, Deadline};
 use crate::transport::CallKind;
@@ -21,6 +26,46 @@ pub(super) enum Presence {
     Unknown,
     /// The key was created at this revision.
     At(i64),
+}
+
+/// The withdrawals of one client that have not finished: for each queue, the contenders' keys. Clones share them.
+#[derive(Clone, Default)]
+pub(super) struct Withdrawals(Arc<Mutex<HashMap<String, HashMap<String, CancellationToken>>>>);
+
+/// A withdrawal that is in progress until this value is dropped.
+pub(super) struct Withdrawal {
+    all: Withdrawals,
+    queue: String,
+    key: String,
+}
+
+impl Withdrawals {
+    /// Records that the contender `key` leaves `queue`. Drop the result before the contender's name is used again.
+    pub(super) fn start(&self, queue: String, key: String) -> Withdrawal {
+        locked(&self.0).entry(queue.clone()).or_default().entry(key.clone()).or_default();
+        Withdrawal { all: self.clone(), queue, key }
+    }
+
+    /// Waits for the withdrawals from `queue` that are in progress now.
+    pub(super) async fn finished(&self, queue: &str) {
+        let pending: Vec<_> = locked(&self.0).get(queue).into_iter().flat_map(HashMap::values).cloned().collect();
+        for withdrawal in pending {
+            withdrawal.cancelled().await;
+        }
+    }
+}
+
+impl Drop for Withdrawal {
+    fn drop(&mut self) {
+        let mut all = locked(&self.all.0);
+        let Some(pending) = all.get_mut(&self.queue) else { return };
+        if let Some(finished) = pending.remove(&self.key) {
+            finished.cancel();
+        }
+        if pending.is_empty() {
+            all.remove(&self.queue);
+        }
+    }
 }
 
 /// Deletes a contender's key. Retries, also while etcd cannot be reached, until the key is gone or the lease, which

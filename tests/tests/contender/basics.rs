@@ -74,6 +74,18 @@ async fn a_try_gets_nothing_while_anybody_is_the_owner_and_writes_nothing() {
 }
 
 #[tokio::test]
+async fn a_try_succeeds_right_after_the_same_client_has_dropped_its_own() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    for_both(async |kind| {
+        for round in 0..30 {
+            assert!(kind.try_acquire(&client, "k", TTL).await.expect("try").is_some(), "refused in round {round}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_guarded_write_of_an_earlier_owner_is_refused() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
