@@ -77,6 +77,11 @@ def remove_client(client: Closable) -> None:
     _state.clients.pop(id(client), None)
 
 
+def open_clients() -> list[Closable]:
+    """Return the clients of this process that were not closed."""
+    return [client for reference in list(_state.clients.values()) if (client := reference()) is not None]
+
+
 def close_behind(client: Closable) -> None:
     """Close a client that nobody refers to any more, in the background. The end of the program waits for it."""
     # Once the program is ending, `end` closes everything, or the native handle does when it is dropped.
@@ -150,7 +155,7 @@ def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
     Return those that the application has left open, each with its ``repr`` from before.
     """
     _dispatch.process().close_mailboxes()
-    clients = [client for reference in list(state.clients.values()) if (client := reference()) is not None]
+    clients = open_clients()
     unclosed = [(client, repr(client)) for client in clients if not client._closing]  # noqa: SLF001
     for client in clients:
         _begin_close(state, client)

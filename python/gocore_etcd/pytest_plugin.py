@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -30,6 +31,33 @@ def _serve(members: int) -> Iterator[Etcd]:
         _servers.remove(etcd)
 
 
+def _reset(etcd: Etcd) -> Etcd:
+    etcd.start()
+    _deregister_leftovers(etcd)
+    etcd.reset()
+    return etcd
+
+
+def _deregister_leftovers(etcd: Etcd) -> None:
+    """End the registrations that earlier tests have left in this etcd. They would restore their deleted keys.
+
+    The traceback of a failed test keeps its clients alive. They stay open, because later tests may share them.
+    """
+    from . import _lifetime  # noqa: PLC0415
+    from ._call import Call, nothing, run_sync  # noqa: PLC0415
+    from ._errors import EtcdError  # noqa: PLC0415
+    from ._time import DEFAULT_LIMIT  # noqa: PLC0415
+
+    ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
+    clients: list[Any] = _lifetime.open_clients()
+    for client in clients:
+        if any(port in endpoint for port in ports for endpoint in client._settings.endpoints):  # noqa: SLF001
+            while client._kept:  # noqa: SLF001
+                release = partial(client._kept.popitem()[0].release, DEFAULT_LIMIT)  # noqa: SLF001
+                with suppress(EtcdError):
+                    run_sync(Call("registration.deregister", release, nothing, cancels=False))
+
+
 @pytest.fixture(scope="session")
 def _etcd_of_session() -> Iterator[Etcd]:
     yield from _serve(1)
@@ -44,17 +72,16 @@ def _etcd_cluster_of_session() -> Iterator[Etcd]:
 def etcd(_etcd_of_session: Etcd) -> Etcd:
     """Return a private etcd without keys, with ``endpoint``, ``freeze()``, ``restart()``, ``expire(lock)`` and more.
 
-    All tests of a process use the same server. Its keys are deleted before each test.
+    All tests of a process use the same server. Before each test, its keys are deleted, and the instances that earlier
+    tests have registered are deregistered.
     """
-    _etcd_of_session.reset()
-    return _etcd_of_session
+    return _reset(_etcd_of_session)
 
 
 @pytest.fixture
 def etcd_cluster(_etcd_cluster_of_session: Etcd) -> Etcd:
     """Return a private etcd of three members. ``etcd_cluster.stop(etcd_cluster.leader())`` stops only one of them."""
-    _etcd_cluster_of_session.reset()
-    return _etcd_cluster_of_session
+    return _reset(_etcd_cluster_of_session)
 
 
 @pytest.fixture

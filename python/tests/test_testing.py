@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from gocore_etcd import Client, Descriptor, EtcdError, LossReason, Range, RegistrationState, aio
+from gocore_etcd import Client, CompactedError, Descriptor, EtcdError, LossReason, Range, RegistrationState, aio
 from gocore_etcd.testing import Etcd
 from helpers import block, enable_auth
 
@@ -49,6 +49,53 @@ def test_it(etcd, etcd_client, failure):
 """
     )
     assert code == 0, said
+
+
+def test_the_registrations_of_a_failed_test_do_not_come_back(tests):
+    _, said = tests(
+        """
+import asyncio
+from gocore_etcd import Client, Descriptor, RegistrationState, aio
+
+left = []
+
+def test_that_fails(etcd):
+    async def register():
+        client = await aio.Client(etcd.endpoint)
+        return await client.register(Descriptor("billing", "2", "h:2"))
+
+    client = Client(etcd.endpoint)
+    left.extend([client, client.register(Descriptor("billing", "1", "h:1")), asyncio.run(register())])
+    etcd.stop()
+    assert False
+
+def test_the_next(etcd):
+    client, *registrations = left
+    assert [each.state for each in registrations] == [RegistrationState.DEREGISTERED] * 2
+    assert client.discover("billing") == []
+"""
+    )
+    assert "1 failed, 1 passed" in said, said
+
+
+def test_the_history_can_be_removed_twice(etcd, etcd_client):
+    old = etcd_client.kv.put("/k", "old")
+    etcd_client.kv.put("/k", "new")
+    etcd.compact()
+    etcd.compact()
+    etcd.compact(old)
+    with pytest.raises(CompactedError):
+        etcd_client.kv.list(Range.prefix("/k", revision=old))
+    with pytest.raises(RuntimeError, match="future revision"):
+        etcd.compact(old + 1000)
+
+
+def test_a_lease_can_expire_right_after_the_leader_was_stopped(etcd_cluster):
+    with Client(etcd_cluster.endpoint) as client:
+        lock = client.lock("job")
+        etcd_cluster.stop(etcd_cluster.leader())
+        etcd_cluster.expire(lock)
+        assert lock.wait_lost(timeout=60)
 
 
 def test_an_etcd_with_users_is_replaced(etcd, etcd_client):

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["Etcd"]
 
 ALL_KEYS = {"key": "AA==", "range_end": "AA=="}
+_ELECTION_ERRORS = ("leader changed", "no leader", "not leader", "request timed out")
 
 
 class Etcd:
@@ -106,10 +107,14 @@ class Etcd:
         self.start(*members)
 
     def compact(self, revision: int | None = None) -> None:
-        """Remove the history before this revision, or the whole history."""
+        """Remove the history before this revision, or the whole history. Do nothing if it was removed already."""
         if revision is None:
             revision = int(self._request("/v3/kv/range", **ALL_KEYS, limit="1")["header"]["revision"])
-        self._request("/v3/kv/compaction", revision=str(revision), physical=True)
+        try:
+            self._request("/v3/kv/compaction", revision=str(revision), physical=True)
+        except RefusedError as error:
+            if "has been compacted" not in str(error):
+                raise
 
     def expire(self, lease: _Leased | str | bytes | int) -> None:
         """End a lease now, as if it had not been renewed in time. This deletes its keys.
@@ -182,7 +187,16 @@ class Etcd:
         running = self._running()
         if not running:
             raise RuntimeError("etcd does not run: start() starts it and ends a freeze")
-        return running[0].request("POST", path, body)
+        if len(self._members) == 1 or 2 * len(running) <= len(self._members):
+            return running[0].request("POST", path, body)
+        end = time.monotonic() + START_LIMIT
+        while True:
+            try:
+                # A follower would forward the request to a leader that was just stopped.
+                return self._members[self.leader()].request("POST", path, body)
+            except RefusedError as error:
+                if time.monotonic() > end or not any(message in str(error) for message in _ELECTION_ERRORS):
+                    raise
 
     def __enter__(self) -> Self:
         return self
