@@ -113,6 +113,7 @@ def test_fastapi_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     command = ["-m", "uvicorn", "--log-level", "error", "--port", str(port), "slow:app"]
     server = start("main.py", block("recipes.md", "FastAPI"), *command)
     until(lambda: server.poll() is not None or get(port, "/docs") == 200, "the start")
+    until(lambda: etcd_client.discover("billing"))
     finish_request = ask_slowly()
     server.send_signal(signal.SIGTERM)
     until(lambda: not etcd_client.discover("billing"))
@@ -120,6 +121,17 @@ def test_fastapi_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     until(lambda: get(port, "/docs") is None)
     assert finish_request() == 200
     assert server.communicate(timeout=60)[0] == ""
+
+
+def test_fastapi_runs_in_a_test_client(start, needs):
+    needs("fastapi, httpx")
+    test = """
+from fastapi.testclient import TestClient
+from main import app
+with TestClient(app) as client:
+    print(client.get("/docs").status_code)
+"""
+    assert start("main.py", block("recipes.md", "FastAPI"), "-c", test).communicate(timeout=60)[0] == "200\n"
 
 
 SLOW_WSGI = """
@@ -148,7 +160,7 @@ def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     command += ["--worker-class", "gevent", "--log-level", "error"]
     server = start("gunicorn.conf.py", block("recipes.md", "gunicorn"), *command)
     until(lambda: server.poll() is not None or get(port, "/hold") == 200, "the start")
-    assert [instance.id for instance in etcd_client.discover("web")] == ["web-1"]
+    assert [instance.id for instance in until(lambda: etcd_client.discover("web"))] == ["web-1"]
     finish_request = ask_slowly()
     server.send_signal(signal.SIGTERM)
     until(lambda: not etcd_client.discover("web"))
@@ -158,13 +170,43 @@ def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     assert etcd_client.try_lock("held") is not None, "it was free when the worker had ended"
 
 
-def test_celery_does_a_task_later_while_another_worker_does_it(start, etcd_client, needs, tmp_path, until):
+@pytest.mark.parametrize("server", ["uvicorn", "gunicorn"])
+def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
+    start, etcd, etcd_client, needs, port, tmp_path, until, server
+):
+    needs(f"fastapi, {server}")
+    etcd.stop()
+    if server == "uvicorn":
+        service, command = "billing", ["--port", str(port), "main:app"]
+        process = start("main.py", block("recipes.md", "FastAPI"), "-m", server, *command)
+    else:
+        (tmp_path / "shop.py").write_text(SLOW_WSGI)
+        # The worker is replaced after every third request.
+        service, command = "web", ["--bind", f"127.0.0.1:{port}", "--max-requests", "3", "shop:app"]
+        process = start("gunicorn.conf.py", block("recipes.md", "gunicorn"), "-m", server, *command)
+    until(lambda: process.poll() is not None or get(port, "/docs") == 200, "the start")
+    etcd.start()
+    until(lambda: etcd_client.discover(service, timeout=60))
+    etcd.stop()
+    assert [get(port, "/docs") for _ in range(4)] == [200] * 4
+    said = finish(process)
+    assert "Traceback" not in said
+    assert "error" not in said.lower().replace("(os error", "")
+    # uvicorn raises the signal again after its shutdown.
+    assert process.returncode in {0, -signal.SIGTERM}
+
+
+@pytest.mark.parametrize("pool", ["prefork", "threads"])
+def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
+    start, etcd, etcd_client, needs, tmp_path, until, pool
+):
     needs("celery")
     # Messages are files. What is sent is received here.
     (tmp_path / "data_in").mkdir()
     (tmp_path / "data_out").symlink_to("data_in")
     broker = {"CELERY_BROKER_URL": "filesystem://"}
     options = [
+        f"--pool={pool}",
         "--concurrency",
         "1",
         "--without-gossip",
@@ -173,7 +215,10 @@ def test_celery_does_a_task_later_while_another_worker_does_it(start, etcd_clien
         "--loglevel",
         "info",
     ]
+    etcd.stop()
     worker = start("shop.py", block("recipes.md", "Celery"), "-m", "celery", "-A", "shop", "worker", *options, **broker)
+    assert any(" ready." in line for line in worker.stdout)
+    etcd.start()
 
     with etcd_client.lock("invoices/ann"):
         send = "import shop; shop.send_invoice.delay('ann'); shop.send_invoice.delay('bob')"
@@ -184,6 +229,9 @@ def test_celery_does_a_task_later_while_another_worker_does_it(start, etcd_clien
             assert said[-1], "".join(said)
         until(lambda: etcd_client.kv.get(etcd_client.key("invoices", "bob")))
     assert etcd_client.kv.get(etcd_client.key("invoices", "ann")) is None
+    etcd.stop()
+    assert "Traceback" not in finish(worker)
+    assert worker.returncode == 0
 
 
 def test_a_scheduler_runs_on_one_machine_at_a_time(start, etcd, etcd_client):
@@ -201,6 +249,19 @@ def test_a_scheduler_runs_on_one_machine_at_a_time(start, etcd, etcd_client):
     assert finish(second) == ""
 
 
+def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
+    source = block("recipes.md", "A scheduler that runs on the leader alone")
+    source = source.replace("    schedule()", "    print('started', flush=True)\n    schedule()")
+    etcd.stop()
+    scheduler = start("scheduler.py", source, "scheduler.py")
+    assert "started\n" in scheduler.stdout
+    etcd.start()
+    assert "the jobs of this minute\n" in scheduler.stdout
+    etcd.stop()
+    assert "Traceback" not in finish(scheduler)
+    assert scheduler.returncode == 0
+
+
 def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etcd_client, port, tmp_path, until):  # noqa: PLR0917
     (tmp_path / "billing.yaml").write_text(block("recipes.md", "Kubernetes"))
     deployment = gocore_etcd.FileSource(tmp_path, "billing").load().nested()
@@ -216,14 +277,19 @@ def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etc
     source = block("recipes.md", "A health endpoint")
     assert f'("", {probe["port"]})' in source
     source = source.replace(f'("", {probe["port"]})', f'("127.0.0.1", {port})')
+    etcd.stop()
     program = start("billing.py", source, "billing.py", **variables)
     until(lambda: program.poll() is not None or get(port, probe["path"]) == 200)
+    assert get(port, "/health") == 503
+    etcd.start()
+    until(lambda: get(port, "/health") == 200)
+    assert get(port, probe["path"]) == 200
     assert [(each.id, each.address) for each in etcd_client.discover("billing")] == [("billing-7d9f", "10.1.2.3:8080")]
     assert get(port, "/metrics") == 200
     etcd.stop()
-    until(lambda: get(port, probe["path"]) == 503)
+    until(lambda: get(port, "/health") == 503)
     etcd.start()
-    until(lambda: get(port, probe["path"]) == 200)
+    until(lambda: get(port, "/health") == 200)
     finish(program)
     assert program.returncode == 0
     assert etcd_client.discover("billing", timeout=60) == []

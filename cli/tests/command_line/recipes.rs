@@ -11,10 +11,10 @@ use crate::shell::{Job, Shell};
 
 #[tokio::test]
 async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
-    let shell = Shell::open().await;
+    let (shell, proxy) = Shell::open().await.behind_proxy();
     let [block] = &blocks_of("docs/recipes.md", "ini")[..] else { panic!("the page has one unit") };
     let program = env!("CARGO_BIN_EXE_gocore-etcd");
-    let unit = block.code.replace("/usr/bin/gocore-etcd", program).replace("/opt/billing/billing", "/bin/sleep 1000");
+    let unit = block.code.replace("/usr/bin/gocore-etcd", program).replace("/opt/billing/billing", "/bin/sh");
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("billing.service");
@@ -29,7 +29,10 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     let arguments: Vec<_> = command.split(' ').map(|word| word.replace("%H", "machine")).collect();
     assert_eq!(arguments[0], program);
     let arguments: Vec<_> = arguments[1..].iter().map(String::as_str).collect();
-    let mut job = shell.start(&arguments);
+    proxy.cut();
+    let mut job = shell.start(&[&arguments[..], &["-c", "echo started; exec sleep 1000"]].concat());
+    assert_eq!(job.line().await, "started", "while etcd is unavailable");
+    proxy.pass();
     for wanted in [1, 0] {
         let there = async || {
             let found = shell.client.discover("billing").await.unwrap().instances;
@@ -40,5 +43,6 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
             Job::signal(job.pid(), libc::SIGTERM);
         }
     }
-    job.ended().await;
+    let code = job.ended().await.code().expect("an exit code");
+    assert!(unit.contains(&format!("SuccessExitStatus={code}\n")), "{code}");
 }
