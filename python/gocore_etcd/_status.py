@@ -6,9 +6,13 @@ from typing import Literal, NotRequired, TypedDict
 
 
 class EndpointStatus(TypedDict):
-    """One endpoint."""
+    """One endpoint. A host name has one for each of its addresses."""
 
     address: str
+    ip: str | None
+    """The IP address, if the host is a name that was looked up."""
+    cluster_id: str | None
+    """The id of the cluster that has answered there last, in hexadecimal digits."""
     state: Literal["healthy", "suspect", "down"]
     in_use: bool
     """Whether watches and renewals use it. Other requests use all healthy endpoints in turns."""

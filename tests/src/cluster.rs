@@ -253,6 +253,11 @@ impl Cluster {
         self.members[i].server.restart().await;
     }
 
+    /// Starts a member again without its data, as a cluster of its own, see [`Server::come_back_alone`].
+    pub async fn come_back_alone(&mut self, i: usize) {
+        self.members[i].server.come_back_alone().await;
+    }
+
     /// Restarts a member without waiting until it is healthy.
     pub fn relaunch(&mut self, i: usize) {
         self.members[i].server.relaunch();

@@ -16,7 +16,7 @@
 //! - [`server`]: a private server: options (auth, TLS, quota), freeze, kill, restart, backups, log
 //! - [`cluster`]: several members, with a proxy in front of each client port and each peer port
 //! - [`proxy`]: a TCP proxy that forwards, delays, refuses, drops, holds back one direction, or resets
-//! - [`grpc_proxy`]: etcd's gRPC proxy
+//! - [`grpc_proxy`]: etcd's gRPC proxy; [`balancer`]: nginx, HAProxy and a minimal load balancer
 //! - [`conformance`]: what every etcd answers, also the model of the simulation
 //! - [`metrics`]: a server's metrics: requests by method, proposals
 //! - [`debian`]: packages of Debian, unpacked for the tests
@@ -35,6 +35,7 @@
 //! logs of its servers are printed.
 
 pub mod agents;
+pub mod balancer;
 pub mod binary;
 pub mod c;
 mod child;

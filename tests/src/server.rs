@@ -3,6 +3,7 @@
 mod auth;
 mod backup;
 mod flags;
+mod membership;
 mod options;
 
 use std::fs::{self, OpenOptions};

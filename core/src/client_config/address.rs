@@ -16,6 +16,11 @@ impl Address {
         self.tls
     }
 
+    /// `host:port`.
+    pub(crate) fn authority(&self) -> &str {
+        &self.authority
+    }
+
     /// The host; an IPv6 address comes without its brackets.
     pub(crate) fn host(&self) -> &str {
         let host = self.authority.rsplit_once(':').map_or(&*self.authority, |(host, _)| host);

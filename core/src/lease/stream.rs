@@ -3,10 +3,15 @@
 //! The stream is reopened as soon as it ends, at another endpoint if it was silent. Meanwhile the local deadlines of
 //! the leases still apply.
 //!
+//! How long a stream may be silent grows with each one that got no answer, in case etcd is slow. But behind a load
+//! balancer, several in a row may reach the same frozen member. So such a stream is also left as soon as etcd has answered
+//! a read that was sent after its first renewal.
+//!
 //! etcd's gRPC proxy answers the first renewal of a lease on a stream within half a second. Later ones wait until the
 //! proxy itself renews the lease, up to a third of the TTL, so a healthy lease would look overdue. So behind the proxy
 //! each round of renewals gets a new stream.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -30,6 +35,9 @@ const PROXY_DELAY: Duration = Duration::from_millis(500);
 /// How long the gRPC proxy may take to forget the leases of a stream that has ended. A renewal that comes earlier is
 /// answered late.
 const PROXY_PAUSE: Duration = Duration::from_millis(50);
+
+/// How long the first renewal on a stream that replaces a failed one waits before a read shows whether etcd is slow.
+const COMPARISON_DELAY: Duration = Duration::from_millis(300);
 
 /// A command for the task of a keep-alive stream.
 #[derive(Debug)]
@@ -79,6 +87,25 @@ impl Task {
     /// Runs until all handles are dropped, or until the client closes and stops its tasks.
     pub(super) async fn run(mut self) {
         loop {
+            // The client does not use the next cluster before this is dropped.
+            let mut epoch = self.transport.cluster_epoch();
+            tokio::select! {
+                biased;
+                () = epoch.ended() => {}
+                () = self.renew() => return,
+            }
+            while let Ok(command) = self.commands.try_recv() {
+                self.handle(command);
+            }
+            for lease in self.renewals.take_all() {
+                lease.lose("the cluster was replaced");
+            }
+            self.count();
+        }
+    }
+
+    async fn renew(&mut self) {
+        loop {
             if self.renewals.is_empty() {
                 // No stream is kept open without a lease.
                 match self.commands.recv().await {
@@ -113,15 +140,14 @@ impl Task {
     /// Serves one stream until it ends, or until there is nothing left to renew.
     async fn serve(&mut self, stream: &mut KeepAlive) -> Result<()> {
         let grpc_proxy = stream.grpc_proxy();
+        let mut overtaken = pin!(later_read_answered(self.transport.clone(), self.failures));
         while !self.renewals.is_empty() {
             let is_proxy = grpc_proxy.is_cancelled();
             self.renewals.set_answer_delay(if is_proxy { PROXY_DELAY } else { Duration::ZERO });
             let now = BootTime::now();
             self.expire(now);
             if self.renewals.is_silent(now) {
-                stream.suspect();
-                let silent = Error::new(ErrorKind::Unavailable, "lease.keep_alive");
-                return Err(silent.with_detail("no answer to a renewal"));
+                return Err(give_up(stream));
             }
             while let Some(id) = self.renewals.next_to_send(now) {
                 // The queue has room for a whole window. If it is full, the stream is dead, and reading from it reports
@@ -140,6 +166,9 @@ impl Task {
                     if is_proxy && !self.renewals.is_waiting() {
                         return Ok(());
                     }
+                }
+                () = &mut overtaken, if self.failures > 0 && self.renewals.is_waiting() && !is_proxy => {
+                    return Err(give_up(stream));
                 }
                 // The next renewal is due earlier.
                 () = grpc_proxy.cancelled(), if !is_proxy => {}
@@ -251,6 +280,27 @@ impl Drop for Task {
         // The client closes, or the task panicked. These leases are no longer renewed.
         for lease in self.renewals.take_all() {
             lease.lose(if self.tasks.is_closing() { CLOSED } else { "its renewals have ended" });
+        }
+    }
+}
+
+/// Leaves a stream that does not answer.
+fn give_up(stream: &KeepAlive) -> Error {
+    stream.suspect();
+    Error::new(ErrorKind::Unavailable, "lease.keep_alive").with_detail("no answer to a renewal")
+}
+
+/// Returns when etcd has answered a read that is sent after a delay. The delay grows with `failures`, in case only renewals
+/// are slow.
+async fn later_read_answered(transport: Transport, failures: u32) {
+    // One read or two: with the same number of requests between two streams, a proxy that takes its members in turn could
+    // pass every stream to the same one.
+    let mut reads = fastrand::u8(1..=2);
+    tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
+    while reads > 0 {
+        match Box::pin(transport.is_answering(Deadline::after(OPENING))).await {
+            true => reads -= 1,
+            false => tokio::time::sleep(OPENING).await,
         }
     }
 }

@@ -40,12 +40,17 @@ impl ClientStatus {
     }
 }
 
-/// One endpoint.
+/// One endpoint. A host name has one for each of its addresses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct EndpointStatus {
     /// The address, with its scheme.
     pub address: String,
+    /// The IP address, if the host is a name that was looked up.
+    pub ip: Option<String>,
+    /// The id of the cluster that has answered there last, in hexadecimal digits. If that is not the cluster of this
+    /// client, the endpoint is `down`.
+    pub cluster_id: Option<String>,
     /// `healthy`, `suspect` while it is being checked or has no quorum, or `down`.
     pub state: &'static str,
     /// Whether watches and renewals use it. Other requests use all healthy endpoints in turns.

@@ -1,10 +1,10 @@
 //! Follows the cluster's membership: adds the endpoints of new members and removes those of former members.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::proto::PbMemberListResponse;
+use futures_util::future::select_ok;
 use http::HeaderValue;
 use prost::Message;
 use tokio::task::JoinSet;
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use super::handle::Transport;
 use super::health::HealthState;
 use super::http2::connection::Connection;
-use super::http2::target::Target;
+use super::http2::target::{Target, look_up};
 use super::retry::Call;
 use super::retry_policy::CallKind;
 use crate::client_config::Address;
@@ -80,7 +80,10 @@ impl Transport {
         for address in addresses.extract_if(|address| known.iter().all(|endpoint| endpoint.address() != address)) {
             let token = self.0.router.shared.tokens.current().header.clone();
             if let Ok(target) = self.0.connection_settings.target(&address) {
-                answers.spawn(async move { (address, deadline.limit(cluster_id_at(&target, token)).await) });
+                answers.spawn(async move {
+                    let id = deadline.limit(cluster_id_at(&address, &target, token)).await;
+                    (address, id)
+                });
             }
         }
         while let Some(answer) = answers.join_next().await {
@@ -99,36 +102,27 @@ impl Transport {
     /// an empty list nor addresses that are unreachable from here ever remove the endpoints that work.
     fn update_endpoints(&self, advertised: HashSet<Address>) {
         let known = self.endpoints();
-        let added: Vec<_> = advertised
-            .iter()
-            .filter(|address| known.iter().all(|endpoint| endpoint.address() != *address))
-            .filter_map(|address| self.add_endpoint(address.clone()))
-            .collect();
-        let (mut kept, removed): (Vec<_>, Vec<_>) =
-            known.iter().cloned().partition(|endpoint| advertised.contains(endpoint.address()));
-        let has_healthy = kept.iter().any(|endpoint| endpoint.state() == HealthState::Healthy);
-        if added.is_empty() && (removed.is_empty() || !has_healthy) {
-            return;
+        let is_new = |address: &&Address| known.iter().all(|endpoint| endpoint.address() != *address);
+        let added: Vec<_> = advertised.iter().filter(is_new).cloned().collect();
+        if let Err(error) = self.add_addresses(&added) {
+            tracing::warn!(%error, "an advertised address cannot be used");
         }
-        kept.extend(added);
-        if has_healthy {
-            for endpoint in &removed {
-                tracing::info!(endpoint = %endpoint.address(), "endpoint removed: no member of the cluster any more");
-            }
-            self.set_endpoints(kept);
-            removed.iter().for_each(|endpoint| endpoint.remove());
-        } else {
-            kept.extend(removed);
-            self.set_endpoints(kept);
+        let (kept, former): (Vec<_>, Vec<_>) =
+            known.iter().cloned().partition(|endpoint| advertised.contains(endpoint.address()));
+        if kept.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {
+            self.remove_endpoints(&former, "no member of the cluster any more");
         }
     }
 }
 
-/// The id of the cluster whose member answers at `target`; None without an answer.
-async fn cluster_id_at(target: &Arc<Target>, token: Option<HeaderValue>) -> Option<u64> {
+/// The id of the cluster whose member answers first at an address of the host; None without an answer.
+async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
     let question = MemberListRequest { linearizable: false };
-    let answer =
-        Connection::new(target).ask(token.as_ref(), &question, MemberListRequest::METHOD.max_answer).await.ok()?;
+    let ask = |socket| {
+        let (connection, token, question) = (Connection::new(&target.at(socket)), token.as_ref(), &question);
+        Box::pin(async move { connection.ask(token, question, MemberListRequest::METHOD.max_answer).await })
+    };
+    let (answer, _) = select_ok(look_up(address).await.ok()?.into_iter().map(ask)).await.ok()?;
     PbMemberListResponse::decode(answer).ok().map(|list| cluster_id(&list))
 }
 

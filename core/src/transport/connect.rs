@@ -1,6 +1,7 @@
 //! Connecting: builds the transport and checks, within the dial timeout, that etcd answers and accepts the user.
 //!
-//! All endpoints are probed at once, and one healthy endpoint is enough, so an unreachable one causes no delay. Then
+//! All endpoints are probed at once, and one healthy endpoint is enough. A silent one causes a delay of half a second, and
+//! only if its cluster id could change which cluster has the majority. Then
 //! the user is authenticated. A final read with the user's rights reveals any other refusal. A lazy client does the
 //! same in the background and repeats it until it succeeds.
 
@@ -8,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
-use super::endpoint::{Endpoint, EndpointId};
 use super::handle::{Inner, Transport};
 use super::health::HealthState;
 use super::http2::target::ConnectionSettings;
@@ -73,30 +73,24 @@ impl Transport {
         let resolved = config.resolve()?;
         let uses_tls = resolved.addresses.iter().any(|address| address.is_tls());
         let settings = ConnectionSettings::new(config, resolved.tls);
-        let shared = SharedState::new(Tokens::new(config.credentials.clone()), keyspace.probe().into_bytes());
-        let mut endpoints = Vec::with_capacity(resolved.addresses.len());
-        for (id, address) in (0..).map(EndpointId).zip(resolved.addresses) {
-            let target = settings.target(&address).map_err(|error| Error::invalid(OP, "endpoints", error))?;
-            endpoints.push(Endpoint::new(id, address, target, Arc::clone(&shared)));
-        }
-        for endpoint in &endpoints {
-            tasks.spawn(Arc::clone(endpoint).run_probes());
-        }
-        let next_id = AtomicU32::new(endpoints.len() as u32);
-        let router = Arc::new(Router { picker: Picker::new(endpoints), shared });
+        let tokens = Tokens::new(config.credentials.clone());
+        let shared = SharedState::new(tokens, keyspace.probe().into_bytes(), config.dial_timeout);
+        let router = Arc::new(Router { picker: Picker::new(Vec::new()), shared });
         let channel = etcd_client::Channel::Custom(router::channels(Arc::clone(&router)));
         // Given no user, etcd-client sends no request here.
         let client = etcd_client::Client::from_channel(channel, None).await;
         let client = client.map_err(|error| Error::new(ErrorKind::Internal, OP).with_source(error))?;
-        Ok(Transport(Arc::new(Inner {
+        let transport = Transport(Arc::new(Inner {
             router,
             raw: client,
             connection_settings: settings,
-            next_id,
+            next_id: AtomicU32::new(0),
             uses_tls,
             renewal_timeout: config.request_timeout.max(MIN_TOKEN_TIMEOUT),
             tasks: tasks.clone(),
-        })))
+        }));
+        transport.add_addresses(&resolved.addresses).map_err(|error| Error::invalid(OP, "endpoints", error))?;
+        Ok(transport)
     }
 
     /// Logs that the client is connected. The returned future checks the server's version.
@@ -165,7 +159,7 @@ impl Transport {
             }
             let failures: Vec<_> = endpoints.iter().filter_map(|endpoint| endpoint.failure()).collect();
             let causes: Vec<_> = failures.iter().map(|failure| failure.message.as_str()).collect();
-            // A network may recover; an invalid certificate stays invalid.
+            // A network may recover; an invalid certificate stays invalid, and two clusters stay two.
             let is_permanent = failures.len() == endpoints.len() && failures.iter().all(|failure| failure.is_permanent);
             if is_permanent {
                 return Err(Error::new(ErrorKind::Unavailable, OP)
@@ -176,7 +170,7 @@ impl Transport {
                 let within = format!("no endpoint answered within {dial_timeout:?}");
                 // An endpoint without a result is still waiting for the answer to its first probe.
                 let silent = endpoints.iter().filter(|endpoint| endpoint.failure().is_none());
-                let silent = silent.map(|endpoint| format!("{}: no answer", endpoint.address()));
+                let silent = silent.map(|endpoint| format!("{endpoint}: no answer"));
                 let causes: Vec<_> = failures.iter().map(|failure| failure.message.clone()).chain(silent).collect();
                 return Err(Error::new(ErrorKind::Unavailable, OP).with_detail(within).with_source(causes.join("; ")));
             }

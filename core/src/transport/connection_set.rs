@@ -4,9 +4,25 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::http2::connection::Connection;
+use super::http2::connection::{Admission, Connection};
 use super::http2::target::Target;
 use super::traffic_class::TrafficClass;
+
+/// Creates the connections to one endpoint.
+pub(super) struct Connector {
+    pub(super) target: Arc<Target>,
+    /// Checks which cluster a connection for unary requests reaches.
+    pub(super) admission: Admission,
+}
+
+impl Connector {
+    pub(super) fn connection(&self, class: TrafficClass) -> Connection {
+        match class {
+            TrafficClass::Unary => Connection::with_admission(&self.target, &self.admission),
+            TrafficClass::Watch | TrafficClass::KeepAlive => Connection::new(&self.target),
+        }
+    }
+}
 
 /// Connections that were created together. Each connects when it is first used.
 pub(super) struct ConnectionSet {
@@ -19,11 +35,11 @@ pub(super) struct ConnectionSet {
 }
 
 impl ConnectionSet {
-    pub(super) fn new(target: &Arc<Target>) -> Self {
+    pub(super) fn new(connector: &Connector) -> Self {
         Self {
-            unary: Connection::new(target),
-            watch: Connection::new(target),
-            keep_alive: Connection::new(target),
+            unary: connector.connection(TrafficClass::Unary),
+            watch: connector.connection(TrafficClass::Watch),
+            keep_alive: connector.connection(TrafficClass::KeepAlive),
             abandoned: CancellationToken::new(),
         }
     }

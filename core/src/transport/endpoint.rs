@@ -1,5 +1,7 @@
-//! One endpoint: its connections, its health state, and the task that probes it when something looks wrong.
+//! One endpoint, which is one address of a host: its connections, its health state, and the task that probes it when something looks wrong.
 
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -7,11 +9,13 @@ use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use super::connection_set::ConnectionSet;
+use super::cluster_id;
+use super::connection_set::{ConnectionSet, Connector};
 use super::health::{Change, Health, HealthSignal, HealthState, Verdict};
-use super::http2::connection::Connection;
+use super::http2::connection::Admission;
 use super::http2::failure;
-use super::http2::target::Target;
+use super::http2::target::{Location, Target};
+use super::our_cluster::WrongCluster;
 use super::probe::{Probe, ProbeResult};
 use super::shared_state::SharedState;
 use super::traffic_class::TrafficClass;
@@ -36,7 +40,7 @@ pub(super) struct Failure {
 pub(super) struct Endpoint {
     id: EndpointId,
     address: Address,
-    target: Arc<Target>,
+    connector: Connector,
     shared: Arc<SharedState>,
     connections: ArcSwap<ConnectionSet>,
     health: Mutex<Health>,
@@ -54,13 +58,15 @@ pub(super) struct Endpoint {
 impl Endpoint {
     pub(super) fn new(id: EndpointId, address: Address, target: Arc<Target>, shared: Arc<SharedState>) -> Arc<Self> {
         let health = Health::new();
+        shared.cluster.record(|vote| vote.add(id.0));
+        let connector = Connector { target, admission: admission(id, &address, &shared) };
         Arc::new(Self {
             id,
-            connections: ArcSwap::from_pointee(ConnectionSet::new(&target)),
+            connections: ArcSwap::from_pointee(ConnectionSet::new(&connector)),
             state: AtomicU8::new(health.state() as u8),
             health: Mutex::new(health),
             address,
-            target,
+            connector,
             shared,
             wake: Notify::new(),
             has_answered: AtomicBool::new(false),
@@ -78,9 +84,25 @@ impl Endpoint {
         &self.address
     }
 
+    pub(super) fn target(&self) -> &Target {
+        &self.connector.target
+    }
+
+    /// Sets the address that the lookup of the host name has found.
+    pub(super) fn locate(&self, socket: SocketAddr) {
+        self.target().locate(Location::At(socket));
+        self.report(HealthSignal::Answered);
+    }
+
+    /// The IP address, if the host is a name that was looked up.
+    fn looked_up(&self) -> Option<IpAddr> {
+        let is_name = self.address.host().parse::<IpAddr>().is_err() && !cfg!(simulation);
+        self.target().socket().filter(|_| is_name).map(|socket| socket.ip())
+    }
+
     /// Cancelled once it is known that this is etcd's gRPC proxy.
     pub(super) fn grpc_proxy(&self) -> &CancellationToken {
-        self.target.grpc_proxy()
+        self.target().grpc_proxy()
     }
 
     /// The connections to use for new requests.
@@ -106,6 +128,8 @@ impl Endpoint {
     pub(super) fn status(&self, in_use: Option<EndpointId>) -> EndpointStatus {
         EndpointStatus {
             address: self.address.to_string(),
+            ip: self.looked_up().map(|ip| ip.to_string()),
+            cluster_id: self.shared.cluster.reported_by(self.id.0).map(|id| format!("{id:x}")),
             state: self.state().name(),
             in_use: in_use == Some(self.id),
             failure: self.failure().map(|failure| failure.message),
@@ -123,7 +147,7 @@ impl Endpoint {
             true => " (does it expect https?)",
             false => "",
         };
-        format!("{}: {before}{cause}{after}", self.address)
+        format!("{self}: {before}{cause}{after}")
     }
 
     /// Records what a request observed. Cheap, and never blocks.
@@ -141,13 +165,30 @@ impl Endpoint {
         }
     }
 
-    /// Gives the next keep-alive stream a new connection, because the present one may be stuck.
-    pub(super) fn replace_keep_alive_connection(&self) {
-        self.connections.rcu(|connections| connections.with(TrafficClass::KeepAlive, Connection::new(&self.target)));
+    /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. What is in
+    /// flight on the present one continues.
+    pub(super) fn replace_connection(&self, class: TrafficClass) {
+        self.connections.rcu(|connections| connections.with(class, self.connector.connection(class)));
     }
 
-    /// Ends the probe task and all streams: the member has left the cluster.
+    /// Checks the cluster id of an answer that came on the connection for `class`.
+    pub(super) fn check_cluster(&self, found: u64, class: TrafficClass) -> Result<(), tonic::Status> {
+        self.shared.cluster.check(found).map_err(|wrong| {
+            // The probe then uses a new connection, which asks for the cluster id.
+            self.replace_connection(TrafficClass::Unary);
+            self.replace_connection(class);
+            self.report(HealthSignal::Trouble);
+            tonic::Status::unavailable(format!("{self}: {wrong}"))
+        })
+    }
+
+    pub(super) fn is_removed(&self) -> bool {
+        self.removed.is_cancelled()
+    }
+
+    /// Ends the probe task and all streams: the member has left the cluster, or the name no longer has this address.
     pub(super) fn remove(&self) {
+        self.shared.cluster.record(|vote| vote.remove(self.id.0));
         {
             // Requests that end later no longer change the state.
             let _health = locked(&self.health);
@@ -159,13 +200,23 @@ impl Endpoint {
 
     /// Probes the endpoint whenever a probe is due, until the endpoint is removed.
     pub(super) async fn run_probes(self: Arc<Self>) {
-        tokio::select! {
-            () = self.removed.cancelled() => {}
-            () = self.probe_when_due() => {}
+        loop {
+            let mut epoch = self.shared.cluster.epoch();
+            tokio::select! {
+                biased;
+                () = self.removed.cancelled() => return,
+                () = epoch.ended() => {}
+                () = self.probe_when_due() => {}
+            }
+            // The connections may still reach the cluster that was replaced.
+            self.disconnect();
+            self.report(HealthSignal::Trouble);
+            self.report(HealthSignal::Answered);
         }
     }
 
     async fn probe_when_due(&self) {
+        let first_answer = &self.shared.cluster.first_answer;
         loop {
             let due = locked(&self.health).due();
             match due {
@@ -173,6 +224,8 @@ impl Endpoint {
                 Some(at) if at > BootTime::now() => tokio::select! {
                     () = time::sleep_until(at) => {}
                     () = self.wake.notified() => {}
+                    // The members may have started together, and all should take part in choosing the cluster.
+                    () = first_answer.cancelled(), if !first_answer.is_cancelled() => self.probe().await,
                 },
                 Some(_) => self.probe().await,
             }
@@ -181,10 +234,12 @@ impl Endpoint {
 
     async fn probe(&self) {
         let timeout = locked(&self.health).timeout();
-        let probe = Probe::new(&self.shared.probe_key, self.shared.tokens.current().header.clone());
+        let probe =
+            Probe::new(&self.shared.probe_key, self.shared.tokens.current().header.clone(), &self.shared.cluster);
         let connection = self.connections().connection(TrafficClass::Unary);
         let begun = BootTime::now();
-        let ProbeResult { verdict, cause, replacement } = probe.run(connection, &self.target, timeout).await;
+        let ProbeResult { verdict, cause, is_permanent, replacement, .. } =
+            probe.run(connection, &self.connector, timeout).await;
         if verdict == Verdict::Silent && BootTime::now() > begun.plus(timeout + MAX_TIMER_DELAY) {
             // This process was not scheduled for a while, so the endpoint did not get its full time. Probe again with
             // a longer timeout instead of marking it down.
@@ -192,11 +247,18 @@ impl Endpoint {
             return;
         }
         if let Some(connection) = replacement {
-            tracing::debug!(endpoint = %self.address, "a connection does not answer any more; a new one replaces it");
+            tracing::debug!(endpoint = %self, "a connection reaches no working member; a new one replaces it");
             self.connections.rcu(|connections| connections.with(TrafficClass::Unary, connection.clone()));
         }
-        *locked(&self.failure) = (verdict != Verdict::Alive)
-            .then(|| Failure { message: self.describe_failure(&cause), is_permanent: self.is_permanent(&cause) });
+        self.shared.cluster.record(|vote| match verdict {
+            Verdict::Alive | Verdict::NoQuorum => vote.confirmed(self.id.0, BootTime::now()),
+            Verdict::Unreachable | Verdict::Silent => vote.failed(self.id.0, BootTime::now()),
+            // The connection has reported the id.
+            Verdict::OtherCluster => {}
+        });
+        let is_permanent = is_permanent || (self.address.is_tls() && failure::is_refused_handshake(&cause));
+        *locked(&self.failure) =
+            (verdict != Verdict::Alive).then(|| Failure { message: self.describe_failure(&cause), is_permanent });
         if verdict == Verdict::Alive {
             self.has_answered.store(true, Ordering::Relaxed);
             self.alive.store(begun.as_nanos(), Ordering::Relaxed);
@@ -222,10 +284,6 @@ impl Endpoint {
         self.shared.count(HealthState::from_number(before), state);
     }
 
-    fn is_permanent(&self, cause: &str) -> bool {
-        self.address.is_tls() && failure::is_refused_handshake(cause)
-    }
-
     fn apply_change(&self, change: Change, why: &str) {
         let state = match change {
             Change::None | Change::DisconnectAgain => None,
@@ -237,14 +295,51 @@ impl Endpoint {
         }
         match change {
             Change::None => {}
-            Change::Recovered => tracing::info!(endpoint = %self.address, "an endpoint works again and is used"),
-            Change::MarkedDown | Change::Disconnect => {
-                tracing::warn!(endpoint = %self.address, why, "an endpoint is not used until it works again")
+            Change::Recovered => tracing::info!(endpoint = %self, "an endpoint works again and is used"),
+            // Many names have an address at which etcd does not listen, such as `::1` for `localhost`.
+            Change::MarkedDown if self.looked_up().is_some() && !self.has_answered.load(Ordering::Relaxed) => {
+                tracing::info!(endpoint = %self, why, "an address of a name is not used until it works")
             }
-            Change::DisconnectAgain => tracing::debug!(endpoint = %self.address, why, "endpoint still away"),
+            Change::MarkedDown | Change::Disconnect => {
+                tracing::warn!(endpoint = %self, why, "an endpoint is not used until it works again")
+            }
+            Change::DisconnectAgain => tracing::debug!(endpoint = %self, why, "endpoint still away"),
         }
         if matches!(change, Change::Disconnect | Change::DisconnectAgain) {
-            self.connections.swap(Arc::new(ConnectionSet::new(&self.target))).abandoned.cancel();
+            self.disconnect();
         }
     }
+
+    /// Ends all streams. Later requests use new connections.
+    fn disconnect(&self) {
+        self.connections.swap(Arc::new(ConnectionSet::new(&self.connector))).abandoned.cancel();
+    }
+}
+
+/// The configured address. For a host name, also the IP address.
+impl fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.looked_up() {
+            Some(ip) => write!(f, "{} ({ip})", self.address),
+            None => self.address.fmt(f),
+        }
+    }
+}
+
+/// Admits connections that reach our cluster. Warns of each other cluster once.
+fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> Admission {
+    let context = Arc::new((address.clone(), Arc::clone(shared), AtomicU64::new(0)));
+    Arc::new(move |connection| {
+        let context = Arc::clone(&context);
+        Box::pin(async move {
+            let (address, shared, warned_of) = &*context;
+            let admitted = shared.cluster.admit(id.0, cluster_id::ask(&connection).await?).await;
+            if let Err(wrong @ WrongCluster::Other { found, .. }) = &admitted
+                && warned_of.swap(*found, Ordering::Relaxed) != *found
+            {
+                tracing::warn!(endpoint = %address, "a connection is refused: {wrong}");
+            }
+            Ok(admitted?)
+        })
+    })
 }

@@ -57,6 +57,8 @@ const NOT_NOW: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome:
 const STALE_TOKEN: ErrorClass =
     ErrorClass::new(ErrorKind::Unauthenticated, SendOutcome::Refused, RetryAction::NewToken);
 
+const TOO_LARGE_FOR_PROXY: &str = "HTTP status 413";
+
 /// etcd's error messages (api/v3rpc/rpctypes/error.go of 3.4 to 3.7) with their class. The first match is used.
 ///
 /// An entry matches anywhere in the text, because gateways, the server's own client and the cancel reasons of watches
@@ -117,6 +119,11 @@ const MESSAGES: &[(&str, ErrorClass)] = &[
     ("corrupt cluster", ErrorClass::refused(ErrorKind::Unavailable)),
     ("unknown service", ErrorClass::refused(ErrorKind::Unsupported)),
     ("unknown method", ErrorClass::refused(ErrorKind::Unsupported)),
+    // A proxy has refused to pass the request on. After any other status it may have done so: nginx answers 404 instead
+    // of 502 if its error page is missing.
+    ("HTTP status 401", NOT_NOW),
+    ("HTTP status 403", NOT_NOW),
+    (TOO_LARGE_FOR_PROXY, ErrorClass::refused(ErrorKind::ResourceExhausted)),
 ];
 
 fn by_message(text: &str) -> Option<ErrorClass> {
@@ -144,11 +151,35 @@ pub(super) fn is_leader_trouble(text: &str) -> bool {
     text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == NOT_NOW)
 }
 
-/// Whether the server refused the request because of its size.
-pub(super) fn is_too_large(status: &Status) -> bool {
-    ["etcdserver: request is too large", "received message larger than max"]
-        .iter()
-        .any(|words| status.message().contains(words))
+/// The limit that the request has exceeded, if it was refused because of its size.
+pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
+    let says = |words| status.message().contains(words);
+    if says(TOO_LARGE_FOR_PROXY) {
+        Some("nginx takes 1 MiB unless its client_max_body_size says otherwise")
+    } else {
+        (says("etcdserver: request is too large") || says("received message larger than max"))
+            .then_some("etcd takes 1.5 MiB unless its --max-request-bytes says otherwise")
+    }
+}
+
+/// Whether a proxy has answered instead of etcd, so that another endpoint may do better.
+pub(super) fn is_proxy_error(status: &Status) -> bool {
+    let text = status.message();
+    match by_message(text) {
+        Some(class) => class == NOT_NOW && text.contains("HTTP status"),
+        None => is_code_of_proxy(status.code(), text),
+    }
+}
+
+/// Proxies that know gRPC, such as Envoy, send their errors as a gRPC status. `text` is none of [`MESSAGES`].
+fn is_code_of_proxy(code: Code, text: &str) -> bool {
+    match code {
+        Code::Unavailable | Code::PermissionDenied | Code::Unauthenticated => !text.contains("etcdserver: "),
+        Code::Unimplemented => text.is_empty(),
+        // Or the proxy cut the answer short.
+        Code::Unknown => text.contains("grpc-status header missing"),
+        _ => false,
+    }
 }
 
 /// Whether the message can only come from an etcd that serves requests.
@@ -162,8 +193,7 @@ fn by_status(code: Code, text: &str) -> ErrorClass {
         return class;
     }
     match code {
-        // A proxy answered with an error that may pass, or cut the answer short.
-        Code::Unknown if text.contains("grpc-status header missing") => UNKNOWN,
+        _ if is_code_of_proxy(code, text) => UNKNOWN,
         Code::InvalidArgument | Code::OutOfRange => ErrorClass::refused(ErrorKind::InvalidArgument),
         Code::NotFound => ErrorClass::refused(ErrorKind::NotFound),
         Code::AlreadyExists => ErrorClass::refused(ErrorKind::AlreadyExists),

@@ -1,4 +1,4 @@
-//! A response body that ends when its endpoint is abandoned.
+//! A response body that ends when its endpoint is abandoned, or if it comes from another cluster.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -11,14 +11,18 @@ use http_body::{Body as HttpBody, Frame, SizeHint};
 use tokio_util::sync::WaitForCancellationFutureOwned;
 use tonic::Status;
 
+use super::cluster_id::StreamStart;
 use super::endpoint::Endpoint;
 use super::health::HealthSignal;
+use super::traffic_class::TrafficClass;
 
 /// A response body that fails as soon as its endpoint is abandoned, without waiting for the connection to fail.
 pub(super) struct GuardedBody<B, F> {
     inner: B,
     abandoned: Pin<Box<WaitForCancellationFutureOwned>>,
     endpoint: Arc<Endpoint>,
+    class: TrafficClass,
+    start: StreamStart,
     on_trailers: F,
     over: bool,
 }
@@ -29,15 +33,24 @@ impl<B, F> GuardedBody<B, F> {
         inner: B,
         abandoned: WaitForCancellationFutureOwned,
         endpoint: Arc<Endpoint>,
+        class: TrafficClass,
         on_trailers: F,
     ) -> Self {
-        Self { inner, abandoned: Box::pin(abandoned), endpoint, on_trailers, over: false }
+        Self {
+            inner,
+            abandoned: Box::pin(abandoned),
+            endpoint,
+            class,
+            start: StreamStart::default(),
+            on_trailers,
+            over: false,
+        }
     }
 }
 
 /// The status of a stream whose endpoint was abandoned.
 pub(super) fn abandoned(endpoint: &Endpoint) -> Status {
-    Status::unavailable(format!("{} was left: it gave no answer", endpoint.address()))
+    Status::unavailable(format!("{endpoint} was left: it gave no answer"))
 }
 
 impl<B, F> HttpBody for GuardedBody<B, F>
@@ -60,6 +73,13 @@ where
                 Poll::Pending => return Poll::Pending,
             },
         };
+        if let Some(Ok(frame)) = &frame
+            && let Some(id) = frame.data_ref().and_then(|data| this.start.read(data))
+            && let Err(status) = this.endpoint.check_cluster(id, this.class)
+        {
+            this.over = true;
+            return Poll::Ready(Some(Err(status)));
+        }
         if let Some(Ok(frame)) = &frame
             && let Some(trailers) = frame.trailers_ref()
         {

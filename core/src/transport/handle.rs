@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::endpoint::{Endpoint, EndpointId};
 use super::health::HealthState;
-use super::http2::target::ConnectionSettings;
+use super::http2::target::{ConnectionSettings, Target};
+use super::our_cluster::ClusterEpoch;
 use super::router::Router;
 use super::token::TokenVersion;
 use crate::client_config::Address;
@@ -72,6 +73,11 @@ impl Transport {
         self.endpoints().iter().map(|endpoint| endpoint.status(in_use)).collect()
     }
 
+    /// The time until the present cluster is replaced.
+    pub(crate) fn cluster_epoch(&self) -> ClusterEpoch {
+        self.0.router.shared.cluster.epoch()
+    }
+
     pub(super) fn has_user(&self) -> bool {
         self.0.router.shared.tokens.has_user()
     }
@@ -88,18 +94,27 @@ impl Transport {
         self.0.router.picker.all()
     }
 
-    pub(super) fn set_endpoints(&self, endpoints: Vec<Arc<Endpoint>>) {
-        self.0.router.picker.replace(endpoints);
+    /// Creates endpoints with their probe tasks, and starts using them.
+    pub(super) fn add_endpoints(&self, targets: impl Iterator<Item = (Address, Arc<Target>)>) -> Vec<Arc<Endpoint>> {
+        let create = |(address, target)| {
+            let id = EndpointId(self.0.next_id.fetch_add(1, Ordering::Relaxed));
+            Endpoint::new(id, address, target, Arc::clone(&self.0.router.shared))
+        };
+        // All exist before the first is probed, because they choose the cluster together.
+        let added: Vec<_> = targets.map(create).collect();
+        self.0.router.picker.add(&added);
+        for endpoint in &added {
+            self.0.tasks.spawn(Arc::clone(endpoint).run_probes());
+        }
+        added
     }
 
-    /// Creates an endpoint and its probe task. The endpoint is not used before [`set_endpoints`](Self::set_endpoints).
-    /// Returns None if the address is not valid for a connection.
-    pub(super) fn add_endpoint(&self, address: Address) -> Option<Arc<Endpoint>> {
-        let target = self.0.connection_settings.target(&address).ok()?;
-        let id = EndpointId(self.0.next_id.fetch_add(1, Ordering::Relaxed));
-        let endpoint = Endpoint::new(id, address, target, Arc::clone(&self.0.router.shared));
-        self.0.tasks.spawn(Arc::clone(&endpoint).run_probes());
-        Some(endpoint)
+    pub(super) fn remove_endpoints(&self, removed: &[Arc<Endpoint>], why: &str) {
+        for endpoint in removed {
+            tracing::info!(%endpoint, "endpoint removed: {why}");
+            self.0.router.picker.remove(endpoint.id());
+            endpoint.remove();
+        }
     }
 }
 

@@ -58,6 +58,8 @@ pub(super) enum Verdict {
     Alive,
     /// The member answers but has no quorum.
     NoQuorum,
+    /// The member does not belong to our cluster.
+    OtherCluster,
     Unreachable,
     /// The connection, or the attempt to connect, gets no answer.
     Silent,

@@ -22,7 +22,7 @@ use super::endpoint::EndpointId;
 use super::error_class;
 use super::handle::Transport;
 use super::router::{Router, route};
-use super::traffic_class::KEEP_ALIVE;
+use super::traffic_class::{KEEP_ALIVE, TrafficClass};
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
 use crate::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
@@ -122,7 +122,7 @@ impl KeepAlive {
     /// the next stream gets a new connection.
     pub(crate) fn suspect(&self) {
         if let Some(endpoint) = self.attempt.suspect() {
-            endpoint.replace_keep_alive_connection();
+            endpoint.replace_connection(TrafficClass::KeepAlive);
         }
     }
 

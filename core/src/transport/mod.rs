@@ -5,6 +5,7 @@
 //! - `http2`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
 //! - `token`: the user's token, renewed once for all requests
+//! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and answers of others are refused
 //! - `traffic_class`, `connection_set`: three connections per endpoint, one for each class of traffic
 //! - `health`, `probe`, `shared_state`, `endpoint`: which endpoints can be used. Failing requests trigger a probe; the
 //!   probe decides.
@@ -15,6 +16,7 @@
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
 //! - `authentication`, `call`: the same with a new token, if etcd refuses the present one
 //! - `keep_alive_stream`, `watch_stream`: the raw streams
+//! - `host_names`: one endpoint for each address of a name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members, connecting
 //!
 //! # Guarantees
@@ -27,7 +29,9 @@
 mod attempt;
 mod authentication;
 mod call;
+mod cluster_id;
 mod cluster_members;
+mod cluster_vote;
 mod connect;
 mod connection_set;
 mod endpoint;
@@ -35,9 +39,11 @@ mod error_class;
 mod guarded_body;
 mod handle;
 mod health;
+mod host_names;
 pub(crate) mod http2;
 mod in_flight;
 mod keep_alive_stream;
+mod our_cluster;
 mod picker;
 mod probe;
 mod retry;

@@ -33,8 +33,12 @@ impl Picker {
         self.endpoints.load_full()
     }
 
-    pub(super) fn replace(&self, endpoints: Vec<Arc<Endpoint>>) {
-        self.endpoints.store(Arc::new(endpoints));
+    pub(super) fn add(&self, added: &[Arc<Endpoint>]) {
+        self.endpoints.rcu(|endpoints| [endpoints.as_slice(), added].concat());
+    }
+
+    pub(super) fn remove(&self, id: EndpointId) {
+        self.endpoints.rcu(|endpoints| endpoints.iter().filter(|other| other.id() != id).cloned().collect::<Vec<_>>());
     }
 
     /// The best endpoint that is not in `avoid`, or the best of all if `avoid` contains every endpoint. None only if

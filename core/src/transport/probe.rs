@@ -4,22 +4,26 @@
 //! own prefix: `PermissionDenied` also counts as an answer. It uses the connection for unary requests and costs a
 //! healthy member one request. If that connection stays silent, a second connection shows the reason: the first
 //! connection is stuck (blocked by a large answer, or dropped by a firewall), the member has no quorum, or nothing
-//! answers there.
+//! answers there. A second connection is also tried if the first reaches a learner, a member without a leader or another
+//! cluster, because a load balancer may pass it to another member.
 
 use std::error::Error as StdError;
 use std::pin::pin;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use http::HeaderValue;
 use tonic::Status;
 
+use super::cluster_id;
+use super::connection_set::Connector;
 use super::error_class;
 use super::health::Verdict;
 use super::http2::connection::Connection;
 use super::http2::failure;
-use super::http2::target::Target;
+use super::our_cluster::{OurCluster, WrongCluster};
+use super::traffic_class::TrafficClass;
 use crate::time::Deadline;
 use crate::wire::RangeRequest;
 
@@ -34,38 +38,52 @@ pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
     /// The cause in words; empty if the endpoint is alive.
     pub(super) cause: String,
-    /// A working connection, if the one for unary requests is stuck.
+    /// Whether only another configuration will help.
+    pub(super) is_permanent: bool,
+    /// Whether something has answered that is of no use.
+    is_misdirected: bool,
+    /// The connection to use for unary requests, if the present one is stuck or misdirected.
     pub(super) replacement: Option<Connection>,
 }
 
 impl ProbeResult {
     fn new(verdict: Verdict, cause: impl Into<String>) -> Self {
-        Self { verdict, cause: cause.into(), replacement: None }
+        Self { verdict, cause: cause.into(), is_permanent: false, is_misdirected: false, replacement: None }
     }
 
     fn alive() -> Self {
         Self::new(Verdict::Alive, "")
     }
+
+    fn misdirected(verdict: Verdict, cause: impl Into<String>) -> Self {
+        Self { is_misdirected: true, ..Self::new(verdict, cause) }
+    }
+
+    fn wrong_cluster(wrong: &WrongCluster) -> Self {
+        let is_permanent = matches!(wrong, WrongCluster::Tie { .. });
+        Self { is_permanent, ..Self::misdirected(Verdict::OtherCluster, wrong.to_string()) }
+    }
 }
 
-/// The key to read and the token to read it with.
+/// The key to read, the token to read it with, and the cluster that must answer.
 pub(super) struct Probe<'a> {
     key: &'a [u8],
     token: Option<HeaderValue>,
+    cluster: &'a OurCluster,
 }
 
 impl<'a> Probe<'a> {
-    pub(super) fn new(key: &'a [u8], token: Option<HeaderValue>) -> Self {
-        Self { key, token }
+    pub(super) fn new(key: &'a [u8], token: Option<HeaderValue>, cluster: &'a OurCluster) -> Self {
+        Self { key, token, cluster }
     }
 
-    /// Probes over `connection`; if it stays silent for half of `timeout`, also over a new connection to `target`.
-    pub(super) async fn run(&self, connection: Connection, target: &Arc<Target>, timeout: Duration) -> ProbeResult {
+    /// Probes over `connection`; if it is misdirected, or stays silent for half of `timeout`, also over a new one.
+    pub(super) async fn run(&self, connection: Connection, connector: &Connector, timeout: Duration) -> ProbeResult {
         let (is_responding, refusal) = (AtomicBool::new(false), OnceLock::new());
         let mut existing = pin!(self.ask(&connection, false));
         let mut fresh = pin!(async {
             tokio::time::sleep(timeout / 2).await;
-            let result = self.run_on_new_connection(Connection::new(target), &is_responding).await;
+            let result = self.run_on_new_connection(connector, &is_responding).await;
             if result.verdict == Verdict::Unreachable && !mistake!("silent-connections-kept") {
                 // The existing connections may stay silent for long, so they must be closed: not Unreachable, but Silent.
                 refusal.get_or_init(|| result.cause);
@@ -80,23 +98,35 @@ impl<'a> Probe<'a> {
                 result = &mut fresh => result,
             }
         };
-        Deadline::after(timeout).limit(either).await.unwrap_or_else(|_| match is_responding.load(Ordering::Relaxed) {
-            true => ProbeResult::new(Verdict::NoQuorum, format!("no quorum: no linearizable read within {timeout:?}")),
-            false => {
+        let deadline = Deadline::after(timeout);
+        match deadline.limit(either).await {
+            Ok(first) if first.is_misdirected && !mistake!("misdirected-connection-kept") => {
+                let second = deadline.limit(Box::pin(self.run_on_new_connection(connector, &is_responding))).await;
+                let mut result = second.unwrap_or(first);
+                result.replacement.get_or_insert_with(|| connector.connection(TrafficClass::Unary));
+                result
+            }
+            Ok(result) => result,
+            Err(_) if is_responding.load(Ordering::Relaxed) => {
+                ProbeResult::new(Verdict::NoQuorum, format!("no quorum: no linearizable read within {timeout:?}"))
+            }
+            Err(_) => {
                 let refusal = refusal.get().map(|cause| format!("; a new connection fails: {cause}"));
                 let why = format!("no answer within {timeout:?}{}", refusal.unwrap_or_default());
                 ProbeResult::new(Verdict::Silent, why)
             }
-        })
+        }
     }
 
-    async fn run_on_new_connection(&self, connection: Connection, is_responding: &AtomicBool) -> ProbeResult {
+    async fn run_on_new_connection(&self, connector: &Connector, is_responding: &AtomicBool) -> ProbeResult {
+        let connection = connector.connection(TrafficClass::Unary);
         let mut with_quorum = pin!(self.ask(&connection, false));
         let serializable = async {
             let result = self.ask(&connection, true).await;
             is_responding.store(result.verdict == Verdict::Alive, Ordering::Relaxed);
         };
         let result = tokio::select! {
+            biased;
             result = &mut with_quorum => result,
             () = serializable => with_quorum.await,
         };
@@ -106,25 +136,40 @@ impl<'a> Probe<'a> {
     async fn ask(&self, connection: &Connection, serializable: bool) -> ProbeResult {
         let mut tries = 0;
         loop {
-            let Err(status) = self.read(connection, serializable).await else { return ProbeResult::alive() };
+            let status = match self.read(connection, serializable).await.map(|id| self.cluster.check(id)) {
+                Ok(Ok(())) => return ProbeResult::alive(),
+                Ok(Err(wrong)) => return ProbeResult::wrong_cluster(&wrong),
+                Err(status) => status,
+            };
             tries += 1;
             let message = status.message();
-            match status.source() {
-                None if error_class::is_etcd(message) => return ProbeResult::alive(),
-                None if error_class::is_leader_trouble(message) => return ProbeResult::new(Verdict::NoQuorum, message),
-                None => return ProbeResult::new(Verdict::Unreachable, format!("no etcd answers there: {message}")),
-                Some(source) => {
-                    let cause = failure::root_cause(source);
-                    if tries == TRIES || failure::is_connect(source) || failure::is_handshake(&cause) {
-                        return ProbeResult::new(Verdict::Unreachable, cause);
+            let Some(source) = status.source() else {
+                return match message {
+                    _ if error_class::is_etcd(message) => ProbeResult::alive(),
+                    _ if error_class::is_leader_trouble(message) => {
+                        ProbeResult::misdirected(Verdict::NoQuorum, message)
                     }
-                }
+                    _ => ProbeResult::misdirected(Verdict::Unreachable, format!("no etcd answers there: {message}")),
+                };
+            };
+            if let Some(wrong) = failure::find(source) {
+                return ProbeResult::wrong_cluster(wrong);
+            }
+            let cause = failure::root_cause(source);
+            if failure::find::<cluster_id::Refused>(source).is_some() {
+                return ProbeResult::misdirected(Verdict::Unreachable, cause);
+            }
+            let is_final =
+                failure::is_handshake(&cause) || (failure::is_connect(source) && !failure::is_closed(&cause));
+            if tries == TRIES || is_final {
+                return ProbeResult::new(Verdict::Unreachable, cause);
             }
         }
     }
 
-    async fn read(&self, connection: &Connection, serializable: bool) -> Result<(), Status> {
+    /// Returns the cluster id of the answer.
+    async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
         let question = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
-        connection.ask(self.token.as_ref(), &question, MAX_ANSWER).await.map(drop)
+        connection.ask(self.token.as_ref(), &question, MAX_ANSWER).await.map(|answer| cluster_id::of_answer(&answer))
     }
 }

@@ -166,12 +166,10 @@ impl Transport {
 
 /// Adds the size of the request and the name of the server's setting. etcd's own message names neither.
 fn with_size(error: Error, status: &Status, size: usize) -> Error {
-    if !error_class::is_too_large(status) {
-        return error;
+    match error_class::exceeded_limit(status) {
+        Some(limit) => error.with_detail(format!("the request has {size} bytes; {limit}")),
+        None => error,
     }
-    error.with_detail(format!(
-        "the request has {size} bytes; etcd takes 1.5 MiB unless its --max-request-bytes says otherwise"
-    ))
 }
 
 /// The error when the deadline has passed, either with attempts in flight or in a pause after the last one failed.

@@ -2,7 +2,8 @@
 //!
 //! Picks a connection: the path of the method determines the traffic class, the health state the endpoint. Adds the
 //! token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint. Reports to
-//! the endpoint what it observed.
+//! the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a load balancer,
+//! that is the only way to another member.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -17,6 +18,7 @@ use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt};
 
 use super::attempt::{Attempt, AttemptTarget};
+use super::cluster_id;
 use super::connection_set::ConnectionSet;
 use super::endpoint::{Endpoint, EndpointId};
 use super::error_class;
@@ -71,19 +73,21 @@ pub(super) fn route(
     attempt.unsent.put(Outgoing::Stream(body));
     async move {
         let routed = RoutedRequest::new(&router, head, &attempt, true);
+        let class = routed.class;
         let (answer, connections, endpoint) = routed.run().await.map_err(failure::unavailable)?;
         let abandoned = connections.abandoned.clone().cancelled_owned();
+        grpc::check_http_status(answer.status()).inspect_err(|status| report_error(status, &endpoint, class))?;
         let of = Arc::clone(&endpoint);
         // Over plaintext, etcd sends an error in the headers. Over TLS, Go's HTTP server handles the connection and
         // always sends the headers first, so the error is in the trailers.
         let observe = move |headers: &HeaderMap| {
-            if let Some(text) = message(headers) {
-                report_status(text, &of);
-                on_status(text);
+            if let Some(status) = grpc::reported_error(headers) {
+                report_error(&status, &of, class);
+                on_status(status.message());
             }
         };
         observe(answer.headers());
-        Ok(answer.map(|inner| Body::new(GuardedBody::new(inner, abandoned, endpoint, observe))))
+        Ok(answer.map(|inner| Body::new(GuardedBody::new(inner, abandoned, endpoint, class, observe))))
     }
 }
 
@@ -94,7 +98,9 @@ pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Att
     let (answer, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;
     attempt.mark_progress();
     let answer = grpc::unframed(answer, method.max_answer, || attempt.mark_progress()).await;
-    answer.inspect_err(|status| report_status(status.message(), &endpoint))
+    let answer = answer.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
+    endpoint.check_cluster(cluster_id::of_answer(&answer), TrafficClass::Unary)?;
+    Ok(answer)
 }
 
 /// One request, which is tried at one endpoint after another until one takes it.
@@ -184,7 +190,12 @@ impl<'a> RoutedRequest<'a> {
         connections: &ConnectionSet,
         token: Option<&HeaderValue>,
     ) -> Result<Response<Incoming>, BoxError> {
-        let doubt_on_drop = DoubtOnDrop(Some(endpoint));
+        let doubt_on_drop = DoubtOnDrop(Some(endpoint), self.class);
+        if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
+            // Otherwise there would be nothing to compare the stream's first answer with.
+            let unary = connections.connection(TrafficClass::Unary);
+            Box::pin(async { wait_guarded(pin!(unary.establish()), connections, endpoint).await }).await?;
+        }
         let connection = connections.connection(self.class);
         let sent = pin!(connection.send(self.head(token), &self.attempt.unsent));
         let outcome = match self.is_guarded {
@@ -202,24 +213,23 @@ pub(super) fn never_sent(causes: &[(EndpointId, String)]) -> BoxError {
     Box::new(ConnectError::from(BoxError::from(format!("no endpoint could be reached: {}", causes.join("; ")))))
 }
 
-/// Reports to the endpoint what the text of a status says about the endpoint's health.
-fn report_status(text: &str, endpoint: &Endpoint) {
-    if error_class::is_leader_trouble(text) {
+/// Reports to the endpoint what an error that it answered with says about its health.
+fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
+    // After any error: another cluster shows itself only by refusing our token.
+    if class.is_stream() && !mistake!("misdirected-connection-kept") {
+        endpoint.replace_connection(class);
+    }
+    if error_class::is_leader_trouble(status.message()) || error_class::is_proxy_error(status) {
         endpoint.report(HealthSignal::Trouble);
     }
 }
 
-/// The error message from headers or trailers. The parts that are compared contain no percent-encoding.
-fn message(headers: &HeaderMap) -> Option<&str> {
-    headers.get("grpc-message")?.to_str().ok()
-}
-
 /// Triggers a probe when there is no answer for a while. Fails when the endpoint is abandoned.
-async fn wait_guarded(
-    mut sent: Pin<&mut impl Future<Output = Result<Response<Incoming>, BoxError>>>,
+async fn wait_guarded<T>(
+    mut sent: Pin<&mut impl Future<Output = Result<T, BoxError>>>,
     connections: &ConnectionSet,
     endpoint: &Endpoint,
-) -> Result<Response<Incoming>, BoxError> {
+) -> Result<T, BoxError> {
     tokio::select! {
         biased;
         outcome = &mut sent => return outcome,
@@ -235,7 +245,7 @@ async fn wait_guarded(
 
 /// Triggers a probe when a request is dropped before its answer arrived. Without this, callers whose timeout is shorter
 /// than [`SILENCE_TIMEOUT`] would never detect a frozen member.
-struct DoubtOnDrop<'a>(Option<&'a Endpoint>);
+struct DoubtOnDrop<'a>(Option<&'a Endpoint>, TrafficClass);
 
 impl DoubtOnDrop<'_> {
     fn disarm(mut self) {
@@ -247,6 +257,10 @@ impl Drop for DoubtOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(endpoint) = self.0 {
             endpoint.report(HealthSignal::Doubt);
+            // etcd answers a new watch at once. The probe does not find out whether this connection is stuck.
+            if self.1 == TrafficClass::Watch {
+                endpoint.replace_connection(TrafficClass::Watch);
+            }
         }
     }
 }

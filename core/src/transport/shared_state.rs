@@ -2,16 +2,19 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use tokio::sync::watch;
 
 use super::health::HealthState;
+use super::our_cluster::OurCluster;
 use super::token::{TokenVersion, Tokens};
 use crate::monitoring::Monitor;
 use crate::time::unix_seconds;
 
 pub(super) struct SharedState {
     pub(super) tokens: Arc<Tokens>,
+    pub(super) cluster: OurCluster,
     /// The key that health probes read.
     pub(super) probe_key: Vec<u8>,
     /// The number of healthy endpoints.
@@ -26,9 +29,10 @@ pub(super) struct SharedState {
 }
 
 impl SharedState {
-    pub(super) fn new(tokens: Arc<Tokens>, probe_key: Vec<u8>) -> Arc<Self> {
+    pub(super) fn new(tokens: Arc<Tokens>, probe_key: Vec<u8>, dial_timeout: Duration) -> Arc<Self> {
         Arc::new(Self {
             tokens,
+            cluster: OurCluster::new(dial_timeout),
             probe_key,
             healthy: AtomicUsize::new(0),
             connected_since: AtomicU64::new(unix_seconds()),

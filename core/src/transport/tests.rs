@@ -1,7 +1,7 @@
 //! What requests make of answers that a real etcd gives rarely or never. They come from a small HTTP/2 server.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use crate::error::{ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
-use crate::wire::PutRequest;
+use crate::wire::{PutRequest, WatchRequest};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -83,20 +83,42 @@ async fn a_write_that_meets_changes_of_rights_is_sent_again_for_a_user_without_a
 }
 
 #[tokio::test]
-async fn a_server_that_knows_no_such_method_or_user_is_asked_once() {
-    for (status, kind) in
-        [(401, ErrorKind::Unauthenticated), (403, ErrorKind::PermissionDenied), (404, ErrorKind::Unsupported)]
+async fn a_write_that_a_proxy_answers_is_sent_again_only_if_the_proxy_has_refused_it() {
+    use ErrorKind::{ResourceExhausted, Unavailable};
+    let unknown = Err((Unavailable, true));
+    for (status, expected) in
+        [(401, Ok(())), (403, Ok(())), (404, unknown), (413, Err((ResourceExhausted, false))), (502, unknown)]
     {
         let puts = Arc::new(AtomicUsize::new(0));
         let seen = Arc::clone(&puts);
         let config = serve(move |method| {
-            seen.fetch_add(usize::from(method == "Put"), Ordering::Relaxed);
-            Some((status, None))
+            let is_first = method == "Put" && seen.fetch_add(1, Ordering::Relaxed) == 0;
+            is_first.then_some((status, None))
         });
         let (transport, _tasks) = connect(&config.await).await;
-        let error = put(&transport).await.unwrap_err();
-        assert_eq!((error.kind(), error.is_retryable(), error.maybe_applied()), (kind, false, false), "{error}");
-        assert_eq!(puts.load(Ordering::Relaxed), 1);
+        assert_eq!(put(&transport).await.map_err(|error| (error.kind(), error.maybe_applied())), expected, "{status}");
+        assert_eq!(puts.load(Ordering::Relaxed), 1 + usize::from(expected.is_ok()), "{status}");
+    }
+}
+
+#[tokio::test]
+async fn an_endpoint_whose_proxy_begins_to_answer_itself_is_left_after_one_stream_or_write() {
+    for (status, is_stream) in [(404, true), (502, false), (503, true), (504, false)] {
+        let is_dead = Arc::new(AtomicBool::new(false));
+        let dead = Arc::clone(&is_dead);
+        let config = serve(move |_| dead.load(Ordering::Relaxed).then_some((status, None)));
+        let (transport, _tasks) = connect(&config.await.lazy(false)).await;
+        // The request for the version would notice it too.
+        transport.clone().warn_of_version(Deadline::after(LONG)).await;
+        is_dead.store(true, Ordering::Relaxed);
+        let error = match is_stream {
+            true => transport.watch(WatchRequest::cancel(1)).await.map(drop).unwrap_err(),
+            false => put(&transport).await.unwrap_err(),
+        };
+        assert_eq!((error.kind(), error.is_retryable()), (ErrorKind::Unavailable, true), "{error}");
+        assert_ne!(transport.endpoint_status()[0].state, "healthy");
+        let cause = gocore_etcd_tests::eventually(LONG, "it is probed", async || transport.why_unavailable()).await;
+        assert!(cause.contains(&format!("HTTP status {status}")), "{cause}");
     }
 }
 

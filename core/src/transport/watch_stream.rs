@@ -27,7 +27,7 @@ use super::handle::Transport;
 use super::health::HealthSignal;
 use super::router::{Router, route};
 use super::token::TokenVersion;
-use super::traffic_class::WATCH;
+use super::traffic_class::{TrafficClass, WATCH};
 use crate::error::Result;
 use crate::time::BootTime;
 use crate::wire::{MAX, WatchRequest, WatchResponse};
@@ -136,7 +136,9 @@ impl StreamPlacement {
     /// Call this before leaving a silent stream. The next one gets a new connection, and avoids the endpoint until that has
     /// answered a probe.
     pub(crate) fn suspect(&self) {
-        self.attempt.suspect();
+        if let Some(endpoint) = self.attempt.suspect() {
+            endpoint.replace_connection(TrafficClass::Watch);
+        }
     }
 
     /// Returns when the stream should move to another endpoint: the preferred endpoint is a different one, renewals are

@@ -62,6 +62,8 @@ pub(super) struct Cursor {
     now_after: Option<i64>,
     /// Whether an answer has arrived.
     has_begun: bool,
+    /// Whether a member that is behind the start may only lag behind the one that the start revision was read from.
+    may_lag: bool,
     /// The id of the cluster, or 0 if unknown. Revisions of different clusters cannot be compared.
     cluster: u64,
     /// The highest raft term seen.
@@ -72,7 +74,15 @@ impl Cursor {
     /// Starts at `revision`, inclusive.
     pub(super) fn new(revision: i64) -> Self {
         // To the server, zero means the current revision, which would leave a gap.
-        Self { next: revision.max(1), may_lie_ahead: false, now_after: None, has_begun: false, cluster: 0, term: 0 }
+        Self {
+            next: revision.max(1),
+            may_lie_ahead: false,
+            now_after: None,
+            has_begun: false,
+            may_lag: true,
+            cluster: 0,
+            term: 0,
+        }
     }
 
     /// Continues what was read. If that was another cluster, this is noticed.
@@ -105,6 +115,11 @@ impl Cursor {
         self.now_after.is_none().then_some(start)
     }
 
+    /// The start revision was read so long ago that every member has reached it, unless the store was restored.
+    pub(super) fn expect_no_lag(&mut self) {
+        self.may_lag = false;
+    }
+
     pub(super) fn step(&mut self, message: Message) -> Step {
         if message.canceled {
             return if message.compact_revision > 0 { Step::Overtaken(Cause::Compacted) } else { Step::Resume };
@@ -113,14 +128,14 @@ impl Cursor {
             return Step::Overtaken(Cause::OtherCluster);
         }
         // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
-        // backup. When a watch is first created, its member may only lag behind the one that the start revision was
-        // read from. If a member lags when a watch resumes, that costs an unnecessary snapshot.
+        // backup. When a watch is created right after its start revision was read, its member may only lag behind
+        // the one that was read. If a member lags when a watch resumes, that costs an unnecessary snapshot.
         let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_lie_ahead;
         let is_behind = lacks_what_was_seen || (1..self.term).contains(&message.term);
-        if self.has_begun && message.created && is_behind {
+        if !self.may_lag && message.created && is_behind {
             return Step::Overtaken(Cause::StoreBehind);
         }
-        self.has_begun = true;
+        (self.has_begun, self.may_lag) = (true, false);
         self.may_lie_ahead &= message.revision.saturating_add(1) < self.next;
         if message.cluster != 0 {
             self.cluster = message.cluster;

@@ -1,6 +1,7 @@
 //! One watch, as its stream sees it: what to ask the server for, and what its answers mean for the consumer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::Cause;
 use super::buffer::Buffer;
@@ -11,6 +12,9 @@ use crate::wire::{WatchRequest, WatchResponse};
 
 /// The start revision that stands for the current revision.
 const NOW: i64 = 0;
+
+/// How long after its snapshot a watch assumes that a member with a lower revision only lags, if no stream has failed.
+const MAX_LAG: Duration = Duration::from_secs(1);
 
 /// What an answer means for its watch.
 pub(super) enum Progress {
@@ -26,6 +30,7 @@ pub(super) enum Progress {
 pub(super) struct Subscription {
     id: i64,
     cursor: Cursor,
+    began: BootTime,
     buffer: Arc<Buffer>,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
@@ -38,7 +43,7 @@ pub(super) struct Subscription {
 impl Subscription {
     /// `connected` is the state that the consumer received last.
     pub(super) fn new(id: i64, cursor: Cursor, buffer: Arc<Buffer>, connected: Option<bool>) -> Self {
-        Self { id, cursor, buffer, connected, is_answered: false, warned: false }
+        Self { id, cursor, began: BootTime::now(), buffer, connected, is_answered: false, warned: false }
     }
 
     pub(super) fn id(&self) -> i64 {
@@ -58,6 +63,9 @@ impl Subscription {
     /// Passes an answer to the consumer. Returns whether the watch continues.
     pub(super) fn answered(&mut self, answer: WatchResponse) -> Progress {
         self.is_answered = true;
+        if answer.created && self.began.elapsed() > MAX_LAG {
+            self.cursor.expect_no_lag();
+        }
         let reason = answer.cancel_reason.clone();
         match self.cursor.step(Message::from(answer)) {
             Step::Deliver(changes) => {
@@ -90,6 +98,9 @@ impl Subscription {
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
+        if !connected {
+            self.cursor.expect_no_lag();
+        }
         self.buffer.set_disconnected_since((!connected).then(BootTime::now));
         if self.connected.unwrap_or(false) != connected {
             self.connected = Some(connected);

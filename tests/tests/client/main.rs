@@ -2,11 +2,14 @@
 //! file contains one group of promises.
 
 mod auth;
+mod balancers;
 mod big;
 mod close;
+mod cluster_ids;
 mod connect;
 mod dependency;
 mod grpc_proxy;
+mod host_names;
 mod lazy;
 mod log;
 mod monitoring;

@@ -64,3 +64,28 @@ async fn a_watch_begins_anew_in_another_cluster_also_where_its_revisions_are_hig
     picture.until(&mut watch, "/w/end").await;
     picture.assert_true(&writing, "/w/").await;
 }
+
+/// The new cluster has the old id, and the watch has no answer yet that it could compare with.
+#[tokio::test]
+async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
+    let mut server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    let backup = server.back_up();
+    server.restart().await;
+    for n in 0..10 {
+        put(&writing, &format!("/w/seen{n}")).await;
+    }
+    watching.kv().get("/w/seen0").await.expect("get");
+    // The snapshot uses the connection that exists. The watch needs a new one.
+    proxy.refuse();
+    let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
+    let mut picture = Picture::default();
+    picture.update(next(&mut watch).await);
+    server.put_back(backup);
+    server.restart().await;
+    put(&writing, "/w/end").await;
+    proxy.pass();
+    picture.until(&mut watch, "/w/end").await;
+    picture.assert_true(&writing, "/w/").await;
+}

@@ -9,6 +9,7 @@ use super::TlsConfig;
 pub(crate) enum TlsMaterial {}
 
 /// Has no values in a build without TLS.
+#[derive(Clone)]
 pub(crate) enum Tls {}
 
 impl TlsMaterial {

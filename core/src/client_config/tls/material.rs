@@ -27,6 +27,7 @@ pub(crate) struct TlsMaterial {
 }
 
 /// TLS to one endpoint.
+#[derive(Clone)]
 pub(crate) struct Tls {
     renewable: Arc<Renewable>,
     server_name: ServerName<'static>,

@@ -85,7 +85,12 @@ fn the_servers_words_decide_and_not_its_codes() {
             Again,
         ),
         (Code::Unknown, "grpc-status header missing, HTTP status 200", K::Unavailable, Unknown, Again),
-        (Code::Unimplemented, "grpc-status header missing, HTTP status 404", K::Unsupported, Refused, None),
+        (Code::Unavailable, "a proxy answered with HTTP status 404 Not Found", K::Unavailable, Unknown, Again),
+        (Code::Unavailable, "a proxy answered with HTTP status 403 Forbidden", K::Unavailable, Refused, Again),
+        (Code::ResourceExhausted, "a proxy answered with HTTP status 413", K::ResourceExhausted, Refused, None),
+        // Envoy's answers for a request without a route, and for one that it denies.
+        (Code::Unimplemented, "", K::Unavailable, Unknown, Again),
+        (Code::PermissionDenied, "RBAC: access denied", K::Unavailable, Unknown, Again),
         (Code::DeadlineExceeded, "context deadline exceeded", K::Unavailable, Unknown, Again),
         // Errors of raft and the lessor, for which etcd has no code.
         (Code::Unknown, "raft proposal dropped", K::Unavailable, Refused, Again),

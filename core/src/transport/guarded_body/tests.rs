@@ -12,6 +12,7 @@ use tonic::body::Body;
 
 use super::GuardedBody;
 use crate::transport::picker::tests::endpoints;
+use crate::transport::traffic_class::TrafficClass;
 
 /// A body with one frame, or one that never produces anything.
 struct Message(Option<&'static str>);
@@ -41,7 +42,7 @@ async fn a_stream_ends_when_its_endpoint_is_left() {
     let left = CancellationToken::new();
     let endpoint = endpoints(1).remove(0);
     let (message, ended) = (Body::new(Message(Some("event"))), left.clone().cancelled_owned());
-    let mut body = GuardedBody::new(message, ended, Arc::clone(&endpoint), |_: &_| {});
+    let mut body = GuardedBody::new(message, ended, Arc::clone(&endpoint), TrafficClass::Watch, |_: &_| {});
     assert_eq!(frame(&mut body).await.unwrap().unwrap(), "event");
     left.cancel();
     let status = frame(&mut body).await.unwrap().unwrap_err();

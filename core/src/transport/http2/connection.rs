@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
+use futures_util::future::BoxFuture;
 use h2::SendStream;
 use h2::client::SendRequest;
 use http::{HeaderValue, Request, Response};
@@ -18,7 +19,7 @@ use tonic::Status;
 use tower::BoxError;
 
 use super::dialer::{Dialled, Http2, dial};
-use super::failure;
+use super::failure::{self, ConnectError};
 use super::grpc;
 use super::liveness::Liveness;
 use super::message_body::{Incoming, Outgoing, Upload, drop_details, poll_capacity};
@@ -31,22 +32,42 @@ use crate::wire;
 #[derive(Clone)]
 pub(in crate::transport) struct Connection(Arc<Inner>);
 
+/// Decides whether a connection that was just established may be used. It can send requests on the connection that it
+/// gets. Its error becomes the cause of a [`ConnectError`].
+pub(in crate::transport) type Admission =
+    Arc<dyn Fn(Connection) -> BoxFuture<'static, Result<(), BoxError>> + Send + Sync>;
+
 struct Inner {
     target: Arc<Target>,
+    admission: Option<Admission>,
     dialled: Mutex<Option<watch::Receiver<Dialled>>>,
 }
 
 impl Connection {
     /// A new connection, which connects when it is first used.
     pub(in crate::transport) fn new(target: &Arc<Target>) -> Self {
-        Self(Arc::new(Inner { target: Arc::clone(target), dialled: Mutex::new(None) }))
+        Self(Arc::new(Inner { target: Arc::clone(target), admission: None, dialled: Mutex::new(None) }))
+    }
+
+    /// As [`Connection::new`]. Each time it has connected, requests wait for `admission`.
+    pub(in crate::transport) fn with_admission(target: &Arc<Target>, admission: &Admission) -> Self {
+        let admission = Some(Arc::clone(admission));
+        Self(Arc::new(Inner { target: Arc::clone(target), admission, dialled: Mutex::new(None) }))
+    }
+
+    /// Connects, if that is necessary.
+    ///
+    /// # Errors
+    /// No connection could be established.
+    pub(in crate::transport) async fn establish(&self) -> Result<(), BoxError> {
+        self.ready().await.map(drop)
     }
 
     /// Sends a request. Takes the message out of `message` only when it can be handed to h2: once there is a connection
     /// and the server accepts another stream.
     ///
     /// # Errors
-    /// [`ConnectError`](failure::ConnectError) if no connection could be established. Otherwise the connection was lost, or the server ended
+    /// [`ConnectError`] if no connection could be established. Otherwise the connection was lost, or the server ended
     /// the stream without an answer.
     ///
     /// # Cancel safety
@@ -146,8 +167,26 @@ impl Connection {
         let mut present = locked(&self.0.dialled);
         match &*present {
             Some(dialled) if !has_failed(dialled) => dialled.clone(),
-            _ => present.insert(dial(&self.0.target)).clone(),
+            _ => present.insert(self.dial()).clone(),
         }
+    }
+
+    /// The admission runs in its own task, so that a caller that stops waiting does not end it for the others.
+    fn dial(&self) -> watch::Receiver<Dialled> {
+        let Some(admission) = self.0.admission.clone() else { return dial(&self.0.target) };
+        let (admitted_tx, admitted) = watch::channel(None);
+        let candidate = Connection::new(&self.0.target);
+        self.0.target.runtime().spawn(async move {
+            let outcome = tokio::select! {
+                outcome = admission(candidate.clone()) => outcome,
+                () = admitted_tx.closed() => return,
+            };
+            // Without dialling again: only the connection that has answered last is admitted.
+            let established = || locked(&candidate.0.dialled).as_ref().and_then(|dialled| dialled.borrow().clone());
+            admitted_tx
+                .send_replace(outcome.map_or_else(|error| Some(Err(ConnectError::from(error))), |()| established()));
+        });
+        admitted
     }
 
     fn forget(&self, dialled: &watch::Receiver<Dialled>) {

@@ -59,9 +59,14 @@ pub(in crate::transport) fn is_unsent(error: &(dyn StdError + 'static)) -> bool 
     chain(error).any(|error| error.is::<ConnectError>() || error.downcast_ref().is_some_and(came_late))
 }
 
+/// The first error of the type `E` in the chain.
+pub(in crate::transport) fn find<'a, E: StdError + 'static>(error: &'a (dyn StdError + 'static)) -> Option<&'a E> {
+    chain(error).find_map(|error| error.downcast_ref())
+}
+
 /// Whether no connection could be established.
 pub(in crate::transport) fn is_connect(error: &(dyn StdError + 'static)) -> bool {
-    chain(error).any(|error| error.is::<ConnectError>())
+    find::<ConnectError>(error).is_some()
 }
 
 /// The message of the innermost error, which is the most specific one.

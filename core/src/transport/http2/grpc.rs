@@ -15,7 +15,7 @@ const STATUS: &str = "grpc-status";
 const OK: &str = "0";
 
 /// The prefix of a message: one byte for compression, four for the length.
-const PREFIX: usize = 5;
+pub(in crate::transport) const PREFIX: usize = 5;
 
 /// The head of a request: method, path and headers.
 pub(in crate::transport) fn head(method: &'static str) -> Request<()> {
@@ -53,9 +53,10 @@ pub(in crate::transport) async fn unframed(
     on_data: impl Fn(),
 ) -> Result<BytesMut, Status> {
     let (head, mut incoming) = answer.into_parts();
-    // An answer with an error has no message, and neither has the error page of a proxy.
-    if head.status != StatusCode::OK || head.headers.get(STATUS).is_some_and(|status| status != OK) {
-        return Err(error_status(head.status, &head.headers));
+    check_http_status(head.status)?;
+    // An answer with an error has no message.
+    if head.headers.get(STATUS).is_some_and(|status| status != OK) {
+        return Err(error_status(&head.headers));
     }
     let (mut frame, mut end) = (BytesMut::new(), head.headers);
     while let Some(part) = poll_fn(|cx| Pin::new(&mut incoming).poll_frame(cx)).await {
@@ -71,7 +72,7 @@ pub(in crate::transport) async fn unframed(
         }
     }
     if end.get(STATUS).is_none_or(|status| status != OK) {
-        return Err(error_status(head.status, &end));
+        return Err(error_status(&end));
     }
     if length(&frame) != Some(frame.len()) {
         return Err(Status::internal("an answer that is cut short"));
@@ -100,27 +101,24 @@ fn check_frame(frame: &[u8], max_len: usize) -> Result<(), Status> {
     }
 }
 
-/// The error as the server reported it.
-fn error_status(status: StatusCode, headers: &HeaderMap) -> Status {
-    // Either the answer came from a proxy or from a server that is not etcd, or a proxy cut it short.
-    let missing = || {
-        let why = format!("grpc-status header missing, HTTP status {}", status.as_u16());
-        Status::new(code_of(status), why)
+/// etcd answers with the HTTP status 200, also if it refuses a request. Any other status comes from a proxy or from
+/// another server, whatever gRPC status it adds.
+pub(in crate::transport) fn check_http_status(status: StatusCode) -> Result<(), Status> {
+    let code = match status {
+        StatusCode::OK => return Ok(()),
+        StatusCode::PAYLOAD_TOO_LARGE => Code::ResourceExhausted,
+        _ => Code::Unavailable,
     };
-    Status::from_header_map(headers).filter(|status| status.code() != Code::Ok).unwrap_or_else(missing)
+    Err(Status::new(code, format!("a proxy or another server answered with HTTP status {status}")))
 }
 
-/// The code for an answer without one, as gRPC defines it (http-grpc-status-mapping.md). tonic does the same for
-/// streams.
-fn code_of(status: StatusCode) -> Code {
-    match status.as_u16() {
-        400 => Code::Internal,
-        401 => Code::Unauthenticated,
-        403 => Code::PermissionDenied,
-        404 => Code::Unimplemented,
-        429 | 502..=504 => Code::Unavailable,
-        // Here gRPC says Unknown, too. But that also stands for an answer that was cut short, and then a retry can help.
-        300..=499 => Code::Internal,
-        _ => Code::Unknown,
-    }
+/// The error in headers or trailers, if they contain one.
+pub(in crate::transport) fn reported_error(headers: &HeaderMap) -> Option<Status> {
+    Status::from_header_map(headers).filter(|status| status.code() != Code::Ok)
+}
+
+/// The error as the server reported it.
+fn error_status(headers: &HeaderMap) -> Status {
+    // Either the answer came from a server that is not etcd, or a proxy cut it short.
+    reported_error(headers).unwrap_or_else(|| Status::unknown("grpc-status header missing, HTTP status 200"))
 }

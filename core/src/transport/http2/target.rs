@@ -1,15 +1,17 @@
 //! The address of one endpoint, with all that is needed to open a stream to it: TCP, TLS, timeouts.
 
+use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use http::uri::{Authority, Scheme};
 use http::{HeaderValue, Request, Uri, header};
-use hyper_util::client::legacy::connect::HttpConnector;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tower::{BoxError, ServiceExt};
+use tower::BoxError;
 
 use super::late_alert::LateAlert;
 use super::socket::Socket;
@@ -37,13 +39,23 @@ struct Common {
     ping_timeout: Duration,
 }
 
-/// One address, ready to be dialled.
+/// Where the connections of a target go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::transport) enum Location {
+    /// The host name has not been looked up yet. Connections wait for that.
+    Pending,
+    /// Why the lookup has failed.
+    NotFound(String),
+    At(SocketAddr),
+}
+
+/// One address, ready to be dialled. TLS and the requests use the host as it was configured, whatever the location.
 pub(in crate::transport) struct Target {
     common: Common,
     uri: Uri,
     scheme: Scheme,
     authority: Authority,
-    tcp: HttpConnector,
+    location: watch::Sender<Location>,
     tls: Option<Tls>,
     /// Cancelled once it is known that etcd's gRPC proxy answers here.
     grpc_proxy: CancellationToken,
@@ -70,6 +82,7 @@ impl ConnectionSettings {
         Self { common, tls }
     }
 
+    /// The target of a host name is [`Location::Pending`].
     pub(in crate::transport) fn target(&self, address: &Address) -> Result<Arc<Target>, BoxError> {
         let uri: Uri = address.to_string().parse()?;
         let parts = uri.clone().into_parts();
@@ -79,19 +92,41 @@ impl ConnectionSettings {
             (true, None) => return Err("TLS is not configured".into()),
             (false, _) => None,
         };
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        // Limits only the TCP connect. If the name has several addresses, they share this time. The TLS handshake has
-        // its own timeout; name resolution has none.
-        tcp.set_connect_timeout(Some(self.common.connect_timeout));
+        let location = watch::Sender::new(authority.as_str().parse().map_or(Location::Pending, Location::At));
         let (grpc_proxy, refuses_pings) = (CancellationToken::new(), AtomicBool::new(false));
         let common = self.common.clone();
-        Ok(Arc::new(Target { common, uri, scheme, authority, tcp, tls, grpc_proxy, refuses_pings }))
+        Ok(Arc::new(Target { common, uri, scheme, authority, location, tls, grpc_proxy, refuses_pings }))
     }
 }
 
 impl Target {
+    /// A target for another address of the same host name.
+    pub(in crate::transport) fn at(&self, socket: SocketAddr) -> Arc<Target> {
+        Arc::new(Target {
+            common: self.common.clone(),
+            uri: self.uri.clone(),
+            scheme: self.scheme.clone(),
+            authority: self.authority.clone(),
+            location: watch::Sender::new(Location::At(socket)),
+            tls: self.tls.clone(),
+            grpc_proxy: CancellationToken::new(),
+            refuses_pings: AtomicBool::new(false),
+        })
+    }
+
+    pub(in crate::transport) fn location(&self) -> Location {
+        self.location.borrow().clone()
+    }
+
+    pub(in crate::transport) fn locate(&self, location: Location) {
+        self.location.send_replace(location);
+    }
+
+    /// The address that connections go to, once it is known.
+    pub(in crate::transport) fn socket(&self) -> Option<SocketAddr> {
+        if let Location::At(socket) = *self.location.borrow() { Some(socket) } else { None }
+    }
+
     pub(super) fn uri(&self) -> &Uri {
         &self.uri
     }
@@ -132,20 +167,43 @@ impl Target {
 
     /// Opens a stream. With TLS, also shakes hands.
     pub(super) async fn open_stream(&self) -> Result<Stream, BoxError> {
-        let socket = self.open_socket().await?;
+        let location = self.location.subscribe().wait_for(|location| *location != Location::Pending).await?.clone();
+        let opening = match location {
+            Location::At(socket) => self.open_socket(socket),
+            Location::NotFound(why) => return Err(why.into()),
+            Location::Pending => return Err("the name was not looked up".into()),
+        };
+        let socket = tokio::time::timeout(self.common.connect_timeout, opening).await;
+        let socket = socket.map_err(|_| "the attempt to connect timed out")??;
         let Some(tls) = &self.tls else { return Ok(Box::new(socket)) };
         let shaken = tokio::time::timeout(self.common.connect_timeout, tls.shake_hands(socket));
         Ok(Box::new(LateAlert::new(shaken.await.map_err(|_| "the TLS handshake was not answered")??)))
     }
 
     #[cfg(not(simulation))]
-    async fn open_socket(&self) -> Result<Socket, BoxError> {
-        Ok(Socket::new(self.tcp.clone().oneshot(self.uri.clone()).await?.into_inner()))
+    async fn open_socket(&self, socket: SocketAddr) -> io::Result<Socket> {
+        let stream = tokio::net::TcpStream::connect(socket).await?;
+        stream.set_nodelay(true)?;
+        Ok(Socket::new(stream))
     }
 
     #[cfg(simulation)]
-    async fn open_socket(&self) -> Result<Box<dyn crate::simulation::Stream>, BoxError> {
-        let dialling = crate::simulation::dial(self.authority.as_str());
-        Ok(tokio::time::timeout(self.common.connect_timeout, dialling).await??)
+    async fn open_socket(&self, _: SocketAddr) -> io::Result<Box<dyn crate::simulation::Stream>> {
+        crate::simulation::dial(self.authority.as_str()).await
     }
+}
+
+/// The addresses of a host, at least one and each once. Only the system's resolver limits how long this takes.
+pub(in crate::transport) async fn look_up(address: &Address) -> io::Result<Vec<SocketAddr>> {
+    if cfg!(simulation) {
+        // The simulated network connects by name.
+        return Ok(vec![SocketAddr::from(([0; 4], 0))]);
+    }
+    let mut found = Vec::new();
+    for socket in tokio::net::lookup_host(address.authority()).await? {
+        if !found.contains(&socket) {
+            found.push(socket);
+        }
+    }
+    if found.is_empty() { Err(io::Error::other("the name has no address")) } else { Ok(found) }
 }

@@ -14,7 +14,7 @@ use crate::transport::token::Tokens;
 use crate::transport::traffic_class::TrafficClass;
 
 pub(in crate::transport) fn endpoints(count: u32) -> Vec<Arc<Endpoint>> {
-    let shared = SharedState::new(Tokens::new(None), Vec::new());
+    let shared = SharedState::new(Tokens::new(None), Vec::new(), std::time::Duration::ZERO);
     let dialer = ConnectionSettings::new(&ClientConfig::new(["127.0.0.1:1"]), None);
     let endpoint = |id| {
         let address = Address::parse(&format!("127.0.0.1:{}", 10_000 + id), false).unwrap();

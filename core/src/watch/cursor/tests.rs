@@ -40,6 +40,15 @@ fn a_snapshot_of_another_cluster_is_read_again() {
 }
 
 #[test]
+fn a_member_may_lag_only_right_after_the_snapshot() {
+    let behind = || Message { cluster: 1, created: true, revision: 2, ..Message::default() };
+    let mut cursor = Cursor::after(Position { revision: 5, cluster: 1 });
+    assert_eq!(cursor.clone().step(behind()), Step::Deliver(vec![]));
+    cursor.expect_no_lag();
+    assert_eq!(cursor.step(behind()), Step::Overtaken(Cause::StoreBehind));
+}
+
+#[test]
 fn a_watch_from_a_chosen_revision_notices_a_restored_store_before_its_first_event() {
     let created_at = |revision| Message { cluster: 1, created: true, revision, ..Message::default() };
     let mut cursor = Cursor::requested(101);

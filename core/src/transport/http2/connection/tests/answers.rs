@@ -95,20 +95,15 @@ async fn what_a_proxy_has_to_say_is_no_message_however_it_begins() {
 }
 
 #[tokio::test]
-async fn an_http_status_without_a_grpc_status_says_whether_a_retry_can_help() {
-    for (status, code, can_help) in [
-        (b"401", Code::Unauthenticated, false),
-        (b"403", Code::PermissionDenied, false),
-        (b"404", Code::Unimplemented, false),
-        (b"405", Code::Internal, false),
-        (b"429", Code::Unavailable, true),
-        (b"500", Code::Unknown, true),
-        (b"503", Code::Unavailable, true),
-    ] {
-        let head = [&[8, 3], &status[..]].concat();
+async fn an_http_status_is_never_taken_for_an_answer_of_etcd() {
+    use crate::error::ErrorKind::{ResourceExhausted, Unavailable};
+    for number in [204, 401, 403, 404, 405, 413, 429, 500, 502, 503, 504] {
+        let head = [&[8, 3], number.to_string().as_bytes()].concat();
         let status = answered_under(&head, &[b"<html>"], &[]).await.0.unwrap_err();
-        assert_eq!(status.code(), code, "{status}");
-        assert_eq!(error_class::into_error("kv.get", b"", &status).is_retryable(), can_help, "{status}");
+        let error = error_class::into_error("kv.get", b"", &status);
+        let expected = if number == 413 { (ResourceExhausted, false) } else { (Unavailable, true) };
+        assert_eq!((error.kind(), error.is_retryable()), expected, "{error}");
+        assert_eq!(error_class::is_proxy_error(&status), number != 413, "{error}");
     }
 }
 

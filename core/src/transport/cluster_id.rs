@@ -1,0 +1,87 @@
+//! Finds out from which cluster an answer comes, and which cluster a connection reaches.
+
+use std::error::Error as StdError;
+
+use prost::encoding::decode_varint;
+use tonic::Status;
+use tower::BoxError;
+
+use super::cluster_vote::UNKNOWN_CLUSTER;
+use super::error_class::{self, RetryAction};
+use super::http2::connection::Connection;
+use super::http2::grpc::PREFIX;
+use crate::wire::{StatusRequest, TxnRequest};
+
+/// Both answers are a header and a few numbers.
+const MAX_ANSWER: usize = 64 << 10;
+
+/// The protobuf keys of field 1 as a message and as an integer. Each answer of etcd begins with its header, and that
+/// with the cluster id.
+const HEADER: u8 = 0x0a;
+const CLUSTER_ID: u8 = 0x08;
+
+/// The gRPC prefix, two keys, the length of the header, and an integer of 64 bits.
+const MAX_START: usize = PREFIX + 3 + 10;
+
+/// The answer of a proxy, or of a member that does not serve requests.
+#[derive(Debug, thiserror::Error)]
+#[error("no etcd serves requests there: {0}")]
+pub(super) struct Refused(String);
+
+/// Asks which cluster `connection` reaches. Needs no user, no quorum and no proposal.
+///
+/// Costs one request. Since 3.6, etcd with authentication refuses a status request without a user. An empty transaction
+/// then follows, which needs no permission.
+///
+/// # Errors
+/// [`Refused`], or the error of the connection. If the question is refused for good, the id is unknown.
+pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
+    let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Again;
+    let answer = match connection.ask(None, &StatusRequest {}, MAX_ANSWER).await {
+        Err(status) if !is_temporary(&status) => connection.ask(None, &TxnRequest::default(), MAX_ANSWER).await,
+        answer => answer,
+    };
+    match answer {
+        Ok(answer) => Ok(of_answer(&answer)),
+        Err(status) if status.source().is_some() => Err(status.into()),
+        Err(status) if is_temporary(&status) => Err(Refused(status.message().to_owned()).into()),
+        Err(_) => Ok(UNKNOWN_CLUSTER),
+    }
+}
+
+/// The cluster id in an encoded answer.
+pub(super) fn of_answer(answer: &[u8]) -> u64 {
+    of_start(answer).unwrap_or(UNKNOWN_CLUSTER)
+}
+
+/// None if `start` ends before the id does.
+fn of_start(start: &[u8]) -> Option<u64> {
+    match start {
+        [] | [HEADER] | [HEADER, 1..0x80] => None,
+        [HEADER, 1..0x80, CLUSTER_ID, id @ ..] => decode_varint(&mut &*id).ok(),
+        _ => Some(UNKNOWN_CLUSTER),
+    }
+}
+
+/// Reads the cluster id of a stream from its first bytes, which may arrive in several parts.
+#[derive(Default)]
+pub(super) struct StreamStart {
+    bytes: Vec<u8>,
+    is_over: bool,
+}
+
+impl StreamStart {
+    /// Returns the id once, with the part that completes it. The first message is not complete before that part.
+    pub(super) fn read(&mut self, part: &[u8]) -> Option<u64> {
+        if self.is_over {
+            return None;
+        }
+        self.bytes.extend(part.iter().take(MAX_START - self.bytes.len()));
+        let id = of_start(self.bytes.get(PREFIX..)?);
+        self.is_over = id.is_some() || self.bytes.len() == MAX_START;
+        id
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,32 @@
+//! The cluster id is found without decoding the answer.
+
+use etcd_client::proto::{PbRangeResponse, PbResponseHeader};
+use proptest::prelude::*;
+use prost::Message;
+
+use super::*;
+use crate::transport::http2::grpc::framed;
+
+proptest! {
+    #[test]
+    fn the_id_is_that_of_the_header_however_the_answer_is_split(
+        header in prop::option::of((prop_oneof![Just(0), 1..300u64, any::<u64>()], any::<u64>())),
+        part in 1..40usize,
+    ) {
+        let expected = header.map_or(0, |(cluster_id, _)| cluster_id);
+        let header =
+            header.map(|(cluster_id, member_id)| PbResponseHeader { cluster_id, member_id, ..Default::default() });
+        let answer = PbRangeResponse { header, count: 1, ..Default::default() };
+        prop_assert_eq!(of_answer(&answer.encode_to_vec()), expected);
+        let mut start = StreamStart::default();
+        let ids: Vec<_> = framed(&answer).unwrap().chunks(part).filter_map(|part| start.read(part)).collect();
+        prop_assert_eq!(ids, [expected]);
+    }
+
+    #[test]
+    fn any_bytes_are_read_in_bounded_memory(parts in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..30), 0..5)) {
+        let mut start = StreamStart::default();
+        prop_assert!(parts.iter().filter_map(|part| start.read(part)).count() <= 1);
+        prop_assert!(start.bytes.len() <= MAX_START);
+    }
+}

@@ -1,0 +1,161 @@
+//! Decides which cluster is ours, from the cluster ids that the addresses report. No I/O, and the time is a parameter.
+//!
+//! At the start, the majority of the addresses that answer within a short time decides. Later, another cluster takes
+//! over only if most addresses keep reporting it and none reports ours. Addresses that have never answered do not count
+//! then: `localhost` also stands for `::1`, where usually nothing listens.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::time::BootTime;
+
+/// The id of an answer that names no cluster.
+pub(super) const UNKNOWN_CLUSTER: u64 = 0;
+
+/// How long the first answer waits for the other addresses, unless a majority is certain earlier.
+const MAX_START_WAIT: Duration = Duration::from_millis(500);
+
+/// For how long an address must report another cluster before that counts. A load balancer with one stray member leads
+/// some of the connections in this time to our cluster.
+const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
+
+/// The result of counting.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// Count again at this time, or after the next report.
+    Wait(BootTime),
+    /// None of these clusters has a majority.
+    Tie(Vec<u64>),
+    /// This is our cluster.
+    Chosen(u64),
+    /// Our cluster is `new` from now on. Returned once.
+    Replaced { old: u64, new: u64 },
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Voter {
+    /// The last id that the address reported. None if it has never answered.
+    id: Option<u64>,
+    /// When the first and the last of the uninterrupted reports of `id` came.
+    reported: Option<(BootTime, BootTime)>,
+    /// When a probe last got no answer.
+    failed: Option<BootTime>,
+}
+
+impl Voter {
+    /// The cluster that answers at this address now, if that is known.
+    fn vote(&self) -> Option<u64> {
+        self.reported.and(self.id).filter(|id| *id != UNKNOWN_CLUSTER)
+    }
+
+    fn lasting_vote(&self) -> Option<u64> {
+        self.vote().filter(|_| self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last))
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct ClusterVote {
+    voters: BTreeMap<u32, Voter>,
+    chosen: Option<u64>,
+    first_answer: Option<BootTime>,
+    start_wait: Duration,
+}
+
+impl ClusterVote {
+    pub(super) fn new(dial_timeout: Duration) -> Self {
+        let start_wait = MAX_START_WAIT.min(dial_timeout / 2);
+        Self { voters: BTreeMap::new(), chosen: None, first_answer: None, start_wait }
+    }
+
+    /// Our cluster. None until the first decision.
+    pub(super) fn chosen(&self) -> Option<u64> {
+        self.chosen
+    }
+
+    /// The last id that an address reported.
+    pub(super) fn reported_by(&self, address: u32) -> Option<u64> {
+        self.voters.get(&address)?.id.filter(|id| *id != UNKNOWN_CLUSTER)
+    }
+
+    pub(super) fn add(&mut self, address: u32) {
+        self.voters.insert(address, Voter::default());
+    }
+
+    pub(super) fn remove(&mut self, address: u32) {
+        self.voters.remove(&address);
+    }
+
+    /// Records that the cluster `id` has answered at `address`.
+    pub(super) fn answered(&mut self, address: u32, id: u64, now: BootTime) {
+        let Some(voter) = self.voters.get_mut(&address) else { return };
+        let first = voter.reported.filter(|_| voter.id == Some(id)).map_or(now, |(first, _)| first);
+        *voter = Voter { id: Some(id), reported: Some((first, now)), failed: None };
+        self.first_answer.get_or_insert(now);
+    }
+
+    /// Records an answer on a connection that was found to reach our cluster.
+    pub(super) fn confirmed(&mut self, address: u32, now: BootTime) {
+        if let Some(ours) = self.chosen {
+            self.answered(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
+        }
+    }
+
+    /// Records that no etcd answers at `address`.
+    pub(super) fn failed(&mut self, address: u32, now: BootTime) {
+        if let Some(voter) = self.voters.get_mut(&address) {
+            *voter = Voter { reported: None, failed: Some(now), ..*voter };
+        }
+    }
+
+    pub(super) fn count(&mut self, now: BootTime) -> Outcome {
+        match self.chosen {
+            Some(old) if old != UNKNOWN_CLUSTER => match self.successor(old) {
+                Some(new) => {
+                    self.chosen = Some(new);
+                    Outcome::Replaced { old, new }
+                }
+                None => Outcome::Chosen(old),
+            },
+            _ => self.choose(now),
+        }
+    }
+
+    fn choose(&mut self, now: BootTime) -> Outcome {
+        let Some(first_answer) = self.first_answer else { return Outcome::Wait(now.plus(self.start_wait)) };
+        let mut votes: Vec<u64> = self.voters.values().filter_map(Voter::vote).collect();
+        // An address that failed long ago may have come up together with the one that has answered.
+        let has_just_failed = |voter: &Voter| voter.failed.is_some_and(|at| at.plus(self.start_wait) >= first_answer);
+        let end = first_answer.plus(self.start_wait);
+        let is_awaited = |voter: &&Voter| now < end && voter.reported.is_none() && !has_just_failed(voter);
+        let awaited = self.voters.values().filter(is_awaited).count();
+        let id = match majority(&votes, votes.len() + awaited) {
+            Some(id) => id,
+            None if awaited > 0 => return Outcome::Wait(end),
+            None if votes.is_empty() => UNKNOWN_CLUSTER,
+            None => {
+                votes.sort_unstable();
+                votes.dedup();
+                return Outcome::Tie(votes);
+            }
+        };
+        self.chosen = Some(id);
+        Outcome::Chosen(id)
+    }
+
+    fn successor(&self, old: u64) -> Option<u64> {
+        if self.voters.values().any(|voter| voter.vote() == Some(old)) {
+            return None;
+        }
+        let votes: Vec<u64> = self.voters.values().filter_map(Voter::lasting_vote).collect();
+        let has_named_a_cluster = |voter: &&Voter| voter.id.is_some_and(|id| id != UNKNOWN_CLUSTER);
+        majority(&votes, self.voters.values().filter(has_named_a_cluster).count())
+    }
+}
+
+/// The id for which more than half of `voters` have voted.
+fn majority(votes: &[u64], voters: usize) -> Option<u64> {
+    votes.iter().copied().find(|id| 2 * votes.iter().filter(|vote| *vote == id).count() > voters)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,117 @@
+//! A majority chooses the cluster, and a stray member never takes over.
+
+use proptest::prelude::*;
+
+use super::*;
+
+const OURS: u64 = 7;
+const OTHER: u64 = 9;
+
+fn at(millis: u64) -> BootTime {
+    BootTime::ZERO.plus(Duration::from_millis(10_000 + millis))
+}
+
+fn vote(addresses: u32) -> ClusterVote {
+    let mut vote = ClusterVote::new(Duration::from_secs(5));
+    (0..addresses).for_each(|address| vote.add(address));
+    vote
+}
+
+/// A vote in which the first `answering` addresses have reported our cluster.
+fn decided(addresses: u32, answering: u32) -> ClusterVote {
+    let mut vote = vote(addresses);
+    (0..answering).for_each(|address| vote.answered(address, OURS, at(0)));
+    assert_eq!(vote.count(at(500)), Outcome::Chosen(OURS));
+    vote
+}
+
+fn keep_reporting(vote: &mut ClusterVote, address: u32, id: u64) {
+    vote.answered(address, id, at(1000));
+    vote.answered(address, id, at(2000));
+}
+
+#[test]
+fn a_stray_member_that_answers_first_is_outvoted() {
+    let mut vote = vote(3);
+    vote.answered(0, OTHER, at(0));
+    assert_eq!(vote.count(at(0)), Outcome::Wait(at(500)));
+    vote.answered(1, OURS, at(100));
+    assert_eq!(vote.count(at(100)), Outcome::Wait(at(500)));
+    vote.answered(2, OURS, at(400));
+    assert_eq!(vote.count(at(400)), Outcome::Chosen(OURS));
+}
+
+#[test]
+fn nobody_waits_for_an_address_that_cannot_change_the_result_or_has_just_failed() {
+    let mut three = vote(3);
+    (0..2).for_each(|address| three.answered(address, OURS, at(0)));
+    assert_eq!(three.count(at(0)), Outcome::Chosen(OURS));
+
+    for (failed, outcome) in [(1900, Outcome::Chosen(OURS)), (0, Outcome::Wait(at(2500)))] {
+        let mut two = vote(2);
+        two.failed(1, at(failed));
+        two.answered(0, OURS, at(2000));
+        assert_eq!(two.count(at(2000)), outcome);
+    }
+}
+
+#[test]
+fn a_tie_lasts_until_another_address_answers() {
+    let mut vote = vote(3);
+    vote.answered(0, OTHER, at(0));
+    vote.answered(1, OURS, at(0));
+    assert_eq!((vote.count(at(500)), vote.chosen()), (Outcome::Tie(vec![OURS, OTHER]), None));
+    vote.answered(2, OURS, at(3000));
+    assert_eq!(vote.count(at(3000)), Outcome::Chosen(OURS));
+}
+
+#[test]
+fn an_answer_without_an_id_does_not_vote() {
+    let mut vote = vote(3);
+    (0..2).for_each(|address| vote.answered(address, UNKNOWN_CLUSTER, at(0)));
+    assert_eq!(vote.count(at(500)), Outcome::Chosen(UNKNOWN_CLUSTER));
+    vote.answered(2, OURS, at(600));
+    assert_eq!(vote.count(at(600)), Outcome::Chosen(OURS));
+}
+
+#[test]
+fn another_cluster_takes_over_when_most_addresses_report_it_and_none_reports_ours() {
+    let mut vote = decided(3, 3);
+    (0..2).for_each(|address| keep_reporting(&mut vote, address, OTHER));
+    assert_eq!(vote.count(at(2000)), Outcome::Chosen(OURS));
+    vote.failed(2, at(2000));
+    assert_eq!(vote.count(at(2000)), Outcome::Replaced { old: OURS, new: OTHER });
+    assert_eq!(vote.count(at(2000)), Outcome::Chosen(OTHER));
+}
+
+#[test]
+fn an_address_that_has_never_answered_does_not_prevent_that() {
+    let mut vote = decided(2, 1);
+    keep_reporting(&mut vote, 0, OTHER);
+    assert_eq!(vote.count(at(2000)), Outcome::Replaced { old: OURS, new: OTHER });
+}
+
+#[test]
+fn one_address_that_reaches_both_clusters_in_turn_stays_with_ours() {
+    let mut vote = decided(1, 1);
+    for second in 1..20 {
+        vote.answered(0, OTHER, at(second * 1000));
+        assert_eq!(vote.count(at(second * 1000 + 5000)), Outcome::Chosen(OURS));
+        vote.confirmed(0, at(second * 1000 + 100));
+    }
+}
+
+proptest! {
+    #[test]
+    fn one_stray_member_of_three_never_takes_over(events in prop::collection::vec((0u32..3, any::<bool>()), 1..60)) {
+        let mut vote = decided(3, 3);
+        for (second, (address, answers)) in (1..).zip(events) {
+            let now = at(second * 1000);
+            match answers {
+                true => vote.answered(address, if address == 0 { OTHER } else { OURS }, now),
+                false => vote.failed(address, now),
+            }
+            prop_assert_eq!(vote.count(now), Outcome::Chosen(OURS));
+        }
+    }
+}

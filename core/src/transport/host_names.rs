@@ -1,0 +1,101 @@
+//! Keeps one endpoint for each address of a host name, and looks the name up again after failures.
+//!
+//! A name begins as one endpoint, whose connections wait for the first lookup. An address that a later lookup omits is
+//! removed only once it fails, because some name servers return a part of the addresses each time.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::endpoint::Endpoint;
+use super::handle::Transport;
+use super::health::HealthState;
+use super::http2::target::{Location, look_up};
+use crate::client_config::Address;
+use crate::time::{Backoff, BootTime};
+
+/// The pause between two lookups. It grows only while some address works and the result stays the same.
+const MIN_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+
+/// The limit on the endpoints of one name. Each has a task and its own connections.
+const MAX_ADDRESSES: usize = 32;
+
+impl Transport {
+    /// Starts using `addresses`.
+    ///
+    /// # Errors
+    /// An address is not valid for a connection. None was added then.
+    pub(super) fn add_addresses(&self, addresses: &[Address]) -> Result<(), tower::BoxError> {
+        let targets = addresses.iter().map(|address| self.0.connection_settings.target(address));
+        let targets = targets.collect::<Result<Vec<_>, _>>()?;
+        for endpoint in self.add_endpoints(addresses.iter().cloned().zip(targets)) {
+            if endpoint.target().location() == Location::Pending {
+                self.0.tasks.spawn(self.clone().follow_name(endpoint));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs until the endpoints of the name are removed.
+    async fn follow_name(self, first: Arc<Endpoint>) {
+        let name = first.address().clone();
+        let mut endpoints = vec![first];
+        let mut probed = self.0.router.shared.probed.subscribe();
+        let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+        loop {
+            let found = look_up(&name).await;
+            if self.update_name(&mut endpoints, found) {
+                backoff.reset();
+            }
+            let due = BootTime::now().plus(backoff.next_pause());
+            tokio::time::sleep(MIN_PAUSE).await;
+            loop {
+                endpoints.retain(|endpoint| !endpoint.is_removed());
+                let failing = endpoints.iter().filter(|endpoint| endpoint.failure().is_some()).count();
+                if endpoints.is_empty() {
+                    return;
+                } else if failing == endpoints.len() || (failing > 0 && due <= BootTime::now()) {
+                    break;
+                }
+                // Never fails: the transport owns the sender.
+                probed.changed().await.unwrap_or_default();
+            }
+        }
+    }
+
+    /// Applies the result of a lookup to the endpoints of the name. Returns whether they have changed.
+    fn update_name(&self, endpoints: &mut Vec<Arc<Endpoint>>, found: io::Result<Vec<SocketAddr>>) -> bool {
+        let Some(first) = endpoints.iter().find(|endpoint| !endpoint.is_removed()).cloned() else { return false };
+        let is_located = first.target().socket().is_some();
+        let found = match found {
+            Ok(found) => found,
+            Err(error) => {
+                tracing::debug!(endpoint = %first.address(), %error, "the name cannot be looked up");
+                if !is_located {
+                    first.target().locate(Location::NotFound(error.to_string()));
+                }
+                return false;
+            }
+        };
+        let is_outdated = |endpoint: &mut Arc<Endpoint>| {
+            let is_omitted = endpoint.target().socket().is_some_and(|socket| !found.contains(&socket));
+            is_omitted && endpoint.state() != HealthState::Healthy
+        };
+        let outdated: Vec<_> = endpoints.extract_if(.., is_outdated).collect();
+        let is_new = |socket: &&SocketAddr| endpoints.iter().all(|known| known.target().socket() != Some(**socket));
+        let room = MAX_ADDRESSES.saturating_sub(endpoints.len());
+        let mut new = found.iter().filter(is_new).take(room).copied();
+        let own = if is_located { None } else { new.next() };
+        let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().at(socket))));
+        // Only now, so that its answer does not choose the cluster before the other addresses are known.
+        if let Some(socket) = own {
+            first.locate(socket);
+        }
+        self.remove_endpoints(&outdated, "the name no longer has this address");
+        let has_changed = !added.is_empty() || !outdated.is_empty();
+        endpoints.extend(added);
+        has_changed
+    }
+}

@@ -1,0 +1,142 @@
+//! The cluster that a client uses: admits connections that reach it, and follows it when it is replaced.
+//!
+//! A connection for unary requests carries nothing else until its cluster id is known. Streams change no key, so they do
+//! not wait for that: their first answer is checked before it is delivered. So is each unary answer, because an HTTP/2
+//! proxy may pass the requests of one connection to different members. [`ClusterVote`] decides; this file carries it out.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::sync::{Notify, watch};
+use tokio_util::sync::CancellationToken;
+
+use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
+use crate::mutex::locked;
+use crate::time::{BootTime, sleep_until};
+
+/// Why a connection or an answer is refused. Ids are hexadecimal, as in etcd's log.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum WrongCluster {
+    #[error("another cluster answers there: its id is {found:x}, ours is {ours:x}")]
+    Other { found: u64, ours: u64 },
+    #[error("its cluster id is {found:x}; the endpoints belong to {clusters} clusters, and none has a majority")]
+    Tie { found: u64, clusters: usize },
+}
+
+/// The time during which a client uses one cluster. The next cluster is not used while this value exists, so its owner
+/// can first give up what belongs to the old one.
+pub(crate) struct ClusterEpoch(watch::Receiver<()>);
+
+impl ClusterEpoch {
+    /// Returns when the cluster was replaced.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn ended(&mut self) {
+        if self.0.changed().await.is_err() {
+            std::future::pending().await
+        }
+    }
+}
+
+pub(super) struct OurCluster {
+    /// The id that answers are compared with, without a lock.
+    id: AtomicU64,
+    state: Mutex<State>,
+    /// Wakes the connections that wait for the first decision.
+    reported: Notify,
+    /// Cancelled when the first address has answered.
+    pub(super) first_answer: CancellationToken,
+}
+
+struct State {
+    vote: ClusterVote,
+    epoch: watch::Sender<()>,
+    previous_epoch: watch::Sender<()>,
+}
+
+impl OurCluster {
+    pub(super) fn new(dial_timeout: Duration) -> Self {
+        let (epoch, previous_epoch) = Default::default();
+        Self {
+            id: AtomicU64::new(UNKNOWN_CLUSTER),
+            state: Mutex::new(State { vote: ClusterVote::new(dial_timeout), epoch, previous_epoch }),
+            reported: Notify::new(),
+            first_answer: CancellationToken::new(),
+        }
+    }
+
+    pub(super) fn epoch(&self) -> ClusterEpoch {
+        ClusterEpoch(locked(&self.state).epoch.subscribe())
+    }
+
+    pub(super) fn is_chosen(&self) -> bool {
+        locked(&self.state).vote.chosen().is_some()
+    }
+
+    /// The last id that an address reported.
+    pub(super) fn reported_by(&self, address: u32) -> Option<u64> {
+        locked(&self.state).vote.reported_by(address)
+    }
+
+    /// Changes what is known about the addresses.
+    pub(super) fn record(&self, report: impl FnOnce(&mut ClusterVote)) {
+        report(&mut locked(&self.state).vote);
+        self.reported.notify_waiters();
+    }
+
+    /// Checks the cluster id of an answer.
+    pub(super) fn check(&self, found: u64) -> Result<(), WrongCluster> {
+        let ours = self.id.load(Ordering::Acquire);
+        match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER {
+            true => Ok(()),
+            false => Err(WrongCluster::Other { found, ours }),
+        }
+    }
+
+    /// Decides whether a new connection to `address`, which reaches the cluster `found`, may be used. At the start, this
+    /// waits a short time for the other addresses.
+    ///
+    /// # Cancel safety
+    /// Safe: the next call completes a change of the cluster.
+    pub(super) async fn admit(&self, address: u32, found: u64) -> Result<(), WrongCluster> {
+        self.record(|vote| vote.answered(address, found, BootTime::now()));
+        self.first_answer.cancel();
+        loop {
+            let reported = self.reported.notified();
+            let (outcome, previous_epoch) = self.count();
+            match outcome {
+                Outcome::Wait(end) => tokio::select! {
+                    () = reported => {}
+                    () = sleep_until(end) => {}
+                },
+                Outcome::Tie(ids) => return Err(WrongCluster::Tie { found, clusters: ids.len() }),
+                Outcome::Replaced { old, new } => tracing::warn!(
+                    old = format_args!("{old:x}"),
+                    new = format_args!("{new:x}"),
+                    "the cluster was replaced: what was held in the old one is lost, and the new one is used"
+                ),
+                Outcome::Chosen(ours) => {
+                    previous_epoch.closed().await;
+                    let state = locked(&self.state);
+                    if state.vote.chosen() == Some(ours) {
+                        self.id.store(ours, Ordering::Release);
+                        return if mistake!("any-cluster-used") { Ok(()) } else { self.check(found) };
+                    }
+                }
+            }
+        }
+    }
+
+    /// Counts the votes, and ends the epoch if the cluster was replaced. Also returns the last epoch that has ended.
+    fn count(&self) -> (Outcome, watch::Sender<()>) {
+        let mut state = locked(&self.state);
+        let outcome = state.vote.count(BootTime::now());
+        if matches!(outcome, Outcome::Replaced { .. }) {
+            state.previous_epoch = std::mem::take(&mut state.epoch);
+            state.previous_epoch.send_replace(());
+        }
+        (outcome, state.previous_epoch.clone())
+    }
+}

@@ -1,0 +1,147 @@
+//! Behind a load balancer or a proxy, one bad member of three costs no lock and no instance.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
+use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
+use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::{Cluster, Server, eventually, not_run};
+use tokio::time::{sleep, timeout};
+
+use crate::story::{SOON, client, connected};
+
+/// Longer than the default TTLs.
+const FAULT: Duration = Duration::from_secs(35);
+
+/// A client with a lock and an instance, both with the default TTL, and a watch.
+pub(crate) struct Holder {
+    name: String,
+    pub(crate) client: Client,
+    lock: Lock,
+    instance: Registration,
+    lease: i64,
+    watch: KvWatch,
+}
+
+impl Holder {
+    pub(crate) async fn start(name: String, config: ClientConfig) -> Holder {
+        let client = connected(config).await;
+        let lock = client.lock(&name, Duration::ZERO).await.expect("lock");
+        let instance = client.register(Descriptor::new("api", &name, "10.0.0.1:1"), Duration::ZERO).await;
+        let (instance, mut watch) = (instance.expect("register"), client.kv().watch("/news").expect("watch"));
+        while watch.next().await.expect("an update") != WatchUpdate::Connected(true) {}
+        let lease = instance.lease_id();
+        Holder { name, client, lock, instance, lease, watch }
+    }
+
+    /// What went wrong. A change of `/news` was made at `revision`, long ago.
+    async fn problems(&mut self, revision: i64) -> Vec<String> {
+        let reported = async {
+            while !matches!(
+                self.watch.next().await.expect("an update"),
+                WatchUpdate::Changes { revision: at, .. } | WatchUpdate::Snapshot { revision: at, .. } if at >= revision
+            ) {}
+        };
+        let checks = [
+            (timeout(Duration::from_secs(2), reported).await.is_ok(), "a change is withheld"),
+            (self.lock.is_held(), "the lock is lost"),
+            (self.instance.lease_id() == self.lease, "the instance has left the list"),
+            (self.client.kv().get("/news").await.is_ok(), "a read fails"),
+        ];
+        checks.iter().filter(|(holds, _)| !holds).map(|(_, problem)| format!("{}: {problem}", self.name)).collect()
+    }
+}
+
+/// Changes a key through `member`, and waits for longer than the TTLs. The holders must have noticed nothing else.
+pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fault: &str) {
+    let written = member.client().await.put("/news", fault, None).await.expect("put");
+    // A fixed sleep, because nothing may happen.
+    sleep(FAULT).await;
+    let mut problems = Vec::new();
+    for holder in holders {
+        problems.extend(holder.problems(written.header().expect("a header").revision()).await);
+    }
+    assert_eq!(problems, [""; 0], "{fault}");
+}
+
+#[tokio::test]
+async fn connections_that_reach_a_learner_are_replaced() {
+    const TTL: Duration = Duration::from_secs(6);
+    let voter = Server::plain().await;
+    let learner = voter.add_learner().await;
+    // The first connection of each kind reaches the learner.
+    let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), vec![learner.address(), voter.address()]).await;
+    let client = client([address.to_string()]).await;
+    let lock = client.lock("job", TTL).await.expect("lock");
+    let is_served = async || {
+        let metrics = voter.metrics().await;
+        (metrics.watchers() > 0 && metrics.messages_of("LeaseKeepAlive") > 0).then_some(())
+    };
+    eventually(SOON, "the voter serves the watches and the renewals", is_served).await;
+    assert!(lock.is_held());
+}
+
+#[tokio::test]
+async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance() {
+    const WHAT: &str = "nginx and HAProxy in front of a cluster";
+    if is_omitted(WHAT) {
+        return;
+    }
+    let mut cluster = Cluster::start(3).await;
+    let members = [0, 1, 2].map(|member| cluster.server(member).address());
+    let each = members.map(|member| (Setup::NginxGrpc, [member; 3]));
+    let mut balancers = Vec::new();
+    for (setup, members) in Setup::ALL.map(|setup| (setup, members)).into_iter().chain(each) {
+        match Balancer::start(setup, members).await {
+            Ok(balancer) => balancers.push(balancer),
+            Err(why) => return not_run(WHAT, &why),
+        }
+    }
+    let endpoints: Vec<_> = balancers.iter().map(Balancer::endpoint).collect();
+    let shared = Setup::ALL.iter().zip(&endpoints).map(|(setup, endpoint)| (format!("{setup:?}"), endpoint.clone()));
+    let mut holders = Vec::new();
+    for (name, endpoints) in shared.chain([("NginxForEachMember".to_owned(), endpoints[4..].join(","))]) {
+        for number in 0..6 {
+            holders.push(Holder::start(format!("{name}-{number}"), ClientConfig::new([&endpoints])).await);
+        }
+    }
+    holders[6].client.kv().put("/large", vec![0; 1_200_000]).await.expect("nginx takes what etcd takes");
+
+    // A follower, because etcd extends all leases when it elects a leader.
+    let leader = cluster.leader().await;
+    let (one, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.freeze(one);
+    assert_unharmed(&mut holders, cluster.server(leader), "frozen").await;
+    cluster.thaw(one);
+    cluster.leader().await;
+    cluster.isolate(other);
+    assert_unharmed(&mut holders, cluster.server(leader), "cut off").await;
+    cluster.heal(other);
+    cluster.leader().await;
+    cluster.kill(one);
+    assert_unharmed(&mut holders, cluster.server(leader), "killed").await;
+    cluster.come_back_alone(one).await;
+    assert_unharmed(&mut holders, cluster.server(leader), "back as its own cluster").await;
+}
+
+#[tokio::test]
+async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_costs_no_lock() {
+    const WHAT: &str = "nginx and HAProxy in front of a learner";
+    if is_omitted(WHAT) {
+        return;
+    }
+    let voter = Server::plain().await;
+    let learner = voter.add_learner().await;
+    let (mut balancers, mut holders) = (Vec::new(), Vec::new());
+    for setup in Setup::ALL {
+        let balancer = match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
+            Ok(balancer) => balancer,
+            Err(why) => return not_run(WHAT, &why),
+        };
+        for number in 0..9 {
+            holders.push(Holder::start(format!("{setup:?}-{number}"), ClientConfig::new([balancer.endpoint()])).await);
+        }
+        balancers.push(balancer);
+    }
+    assert_unharmed(&mut holders, &voter, "a learner").await;
+}

@@ -1,0 +1,129 @@
+//! A client uses one cluster, whatever answers at its endpoints.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{
+    Change, Client, ClientConfig, Descriptor, ErrorKind, LossReason, Range, WatchOptions, WatchUpdate,
+};
+use gocore_etcd_tests::balancer::round_robin;
+use gocore_etcd_tests::story::keys;
+use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
+use tokio::time::timeout;
+
+use crate::story::{SOON, as_user, client, client_of, connected, refused_as};
+
+/// No renewal is due during a test.
+const LONG_TTL: Duration = Duration::from_secs(600);
+
+/// The id as messages show it.
+async fn cluster_id(server: &Server) -> String {
+    let answer = server.client().await.get("/absent", None).await.expect("get");
+    format!("{:x}", answer.header().expect("a header").cluster_id())
+}
+
+async fn write_often(client: &Client) {
+    for n in 0..20 {
+        client.kv().put(client.key(["jobs", &n.to_string()]), "").await.expect("put");
+    }
+}
+
+async fn until_refused(client: &Client, id: &str) {
+    let names_it = |failure: &String| failure.contains("another cluster") && failure.contains(id);
+    let failure = async || client.status().endpoints.into_iter().filter_map(|endpoint| endpoint.failure).find(names_it);
+    eventually(SOON, "the status names the other cluster", failure).await;
+}
+
+#[tokio::test]
+async fn a_tie_between_two_clusters_is_an_error_that_names_both() {
+    let (one, other) = tokio::join!(Server::plain(), Server::plain());
+    let (ids, config) = ([cluster_id(&one).await, cluster_id(&other).await], [one.endpoint(), other.endpoint()]);
+    let config = ClientConfig::new(config);
+    let error = refused_as(ErrorKind::Unavailable, config.clone(), &["majority", &ids[0], &ids[1]]).await;
+    assert!(!error.is_retryable(), "{error}");
+
+    let lazy = connected(config.lazy(true).request_timeout(Duration::from_secs(2))).await;
+    let error = lazy.kv().put("/k", "").await.expect_err("no cluster is chosen");
+    assert!(!error.maybe_applied(), "{error}");
+}
+
+#[tokio::test]
+async fn the_majority_decides_although_the_stray_member_answers_first_and_etcd_has_users() {
+    let with_users = || Server::start(ServerOptions::new().auth(Auth::simple(LONG_TTL)));
+    let (ours, stray) = tokio::join!(with_users(), with_users());
+    let slow = [Proxy::start(ours.address()), Proxy::start(ours.address())];
+    slow.iter().for_each(|proxy| proxy.delay(Duration::from_millis(5)));
+    let (log, id) = (Log::begin("gocore_etcd_core=warn"), cluster_id(&stray).await);
+    let before = stray.metrics().await;
+    let endpoints = [stray.endpoint(), slow[0].endpoint(), slow[1].endpoint()];
+    let auth = ours.auth().expect("users");
+    let client = connected(as_user(endpoints, auth).prefix(&auth.prefix)).await;
+    write_often(&client).await;
+    until_refused(&client, &id).await;
+    assert_eq!(log.lines(&["a connection is refused", &id]).len(), 1, "{}", log.text());
+    let after = stray.metrics().await;
+    for method in ["Authenticate", "Range", "Put"] {
+        assert_eq!(after.requests_of(method), before.requests_of(method), "{method}");
+    }
+}
+
+#[tokio::test]
+async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_the_others_are_unavailable() {
+    let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
+    let (address, member) = round_robin(([127, 0, 0, 1], 0).into(), vec![ours.address()]).await;
+    let other = Proxy::start(ours.address());
+    let client = client([address.to_string(), other.endpoint()]).await;
+    let lock = client.lock("job", LONG_TTL).await.expect("lock");
+    { member }.shutdown().await;
+    let _stray = round_robin(address, vec![stray.address()]).await;
+    let reads = async || client.kv().get("/k").await.ok().filter(|_| client.status().endpoints[0].state == "down");
+    eventually(SOON, "the client notices it", reads).await;
+    until_refused(&client, &cluster_id(&stray).await).await;
+    write_often(&client).await;
+
+    other.cut();
+    let kv = client.kv().with_timeout(Duration::from_secs(3));
+    assert_eq!(kv.get("/k").await.expect_err("ours is unavailable").kind(), ErrorKind::Unavailable);
+    kv.put("/k", "").await.expect_err("ours is unavailable");
+    other.pass();
+    write_often(&client).await;
+    assert!(lock.is_held());
+    assert_eq!(stray.metrics().await.requests_of("Put"), 0);
+}
+
+#[tokio::test]
+async fn a_replaced_cluster_is_followed_after_what_was_held_is_lost() {
+    let mut server = Server::plain().await;
+    let (client, log) = (client_of(&server).await, Log::begin("gocore_etcd_core=warn"));
+    let lock = client.lock("job", LONG_TTL).await.expect("lock");
+    let lease = client.lease(LONG_TTL).await.expect("lease");
+    let instance = client.register(Descriptor::new("api", "1", "10.0.0.1:1"), LONG_TTL).await.expect("register");
+    server.come_back_alone().await;
+    eventually(SOON, "the new cluster is used", async || client.kv().get("/k").await.ok()).await;
+    assert_eq!((lock.loss_reason(), lease.is_alive()), (Some(LossReason::Deleted), false));
+    assert_eq!(log.lines(&["the cluster was replaced:", &cluster_id(&server).await]).len(), 1, "{}", log.text());
+    let etcd = server.client().await;
+    eventually(SOON, "it is registered again", async || keys(&etcd, instance.key()).await.pop()).await;
+}
+
+#[tokio::test]
+async fn behind_one_address_no_write_and_no_change_is_of_a_stray_member() {
+    let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
+    let revision = ours.client().await.put("/k", "ours", None).await.expect("put").header().expect("header").revision();
+    stray.client().await.put("/k", "stray", None).await.expect("put");
+    // The first connection decides. The first two watch streams then reach the stray member.
+    let members = [&ours, &stray, &stray, &ours, &stray, &ours, &ours].map(Server::address).to_vec();
+    let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), members).await;
+    let client = client([address.to_string()]).await;
+    let from = WatchOptions::new().start_revision(revision);
+    let mut watch = client.kv().watch_with(Range::key("/k"), from).expect("watch");
+    let changes = loop {
+        if let WatchUpdate::Changes { changes, .. } = timeout(SOON, watch.next()).await.expect("soon").expect("next") {
+            break changes;
+        }
+    };
+    assert!(matches!(&changes[..], [Change::Put(kv)] if *kv.value == *b"ours"), "{changes:?}");
+    write_often(&client).await;
+    let metrics = stray.metrics().await;
+    assert!(metrics.requests_of("Watch") > 0, "the test has reached it");
+    assert_eq!(metrics.requests_of("Put"), 1);
+}

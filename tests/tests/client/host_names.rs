@@ -1,0 +1,130 @@
+//! A host name stands for all its addresses. Each test runs again in a process that has its own /etc/hosts.
+
+use std::net::SocketAddr;
+use std::process::Command;
+use std::{env, fs, thread};
+
+use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
+use gocore_etcd_tests::balancer::round_robin;
+use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually, not_to_be_had};
+use tempfile::NamedTempFile;
+use tokio::task::JoinSet;
+
+use crate::balancers::{Holder, assert_unharmed};
+use crate::story::{SOON, connected};
+
+/// In the process with its own /etc/hosts: the file that is mounted there.
+const HOSTS: &str = "GOCORE_ETCD_HOSTS";
+
+/// Whether this process has its own /etc/hosts. If not, runs the current test in one that has, and the caller must return.
+fn has_own_hosts() -> bool {
+    if env::var_os(HOSTS).is_some() {
+        return true;
+    }
+    let (hosts, test) = (NamedTempFile::new().expect("a file"), thread::current().name().expect("a test").to_owned());
+    let private = || {
+        let mut command = Command::new("unshare");
+        command.args(["-rm", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#]).arg(hosts.path());
+        command.env(HOSTS, hosts.path()).env("RESOLV_MULTI", "on");
+        command
+    };
+    if !private().arg("true").output().is_ok_and(|output| output.status.success()) {
+        not_to_be_had(&test, "needs a mount namespace");
+        return false;
+    }
+    let output = private().arg(env::current_exe().expect("this program")).args(["--exact", &test]).output();
+    let output = output.expect("unshare runs");
+    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && text.contains("1 passed"), "{text}");
+    false
+}
+
+/// Gives `localhost` the addresses `127.0.0.n`.
+fn resolve_to(numbers: &[u8]) {
+    let lines: String = numbers.iter().map(|n| format!("127.0.0.{n} localhost\n")).collect();
+    fs::write(env::var_os(HOSTS).expect("its own /etc/hosts"), lines).expect("the file can be written");
+}
+
+/// Passes `127.0.0.11`, `127.0.0.12`, … to the members, all at one port. Returns the endpoint with the name.
+async fn listen_for(members: &[SocketAddr]) -> (String, Vec<JoinSet<()>>) {
+    let (mut port, mut running) = (0, Vec::new());
+    for (n, member) in (11..).zip(members) {
+        let (address, listener) = round_robin(([127, 0, 0, n], port).into(), vec![*member]).await;
+        port = address.port();
+        running.push(listener);
+    }
+    (format!("localhost:{port}"), running)
+}
+
+/// Reads until the addresses of the client have these states.
+async fn until_states(client: &Client, expected: &[(&str, &str)]) {
+    let has_them = async || {
+        client.kv().get("/k").await.expect("get");
+        let endpoints = client.status().endpoints;
+        let mut states: Vec<_> = endpoints.iter().map(|it| (it.ip.as_deref().unwrap_or_default(), it.state)).collect();
+        states.sort_unstable();
+        (states == expected).then_some(())
+    };
+    eventually(SOON, &format!("{expected:?}"), has_them).await;
+}
+
+#[tokio::test]
+async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_failures() {
+    if !has_own_hosts() {
+        return;
+    }
+    // The certificate is valid for the name, and for none of its addresses.
+    let pki = Pki::new();
+    let server = Server::start(ServerOptions::new().tls(&pki)).await;
+    let members = [(); 3].map(|()| Proxy::start(server.address()));
+    let (name, _listeners) = listen_for(&members.each_ref().map(Proxy::address)).await;
+    resolve_to(&[11, 12]);
+    let client = connected(ClientConfig::new([name]).tls(TlsConfig::new().ca(pki.ca.cert.as_bytes()))).await;
+    until_states(&client, &[("127.0.0.11", "healthy"), ("127.0.0.12", "healthy")]).await;
+    members[0].hold_answers();
+    until_states(&client, &[("127.0.0.11", "down"), ("127.0.0.12", "healthy")]).await;
+    resolve_to(&[12, 13]);
+    until_states(&client, &[("127.0.0.12", "healthy"), ("127.0.0.13", "healthy")]).await;
+    // The only address changes, while a read waits.
+    resolve_to(&[11]);
+    members[0].pass();
+    members[1..].iter().for_each(Proxy::cut);
+    until_states(&client, &[("127.0.0.11", "healthy")]).await;
+}
+
+#[tokio::test]
+async fn a_client_starts_although_the_first_address_is_a_learner() {
+    if !has_own_hosts() {
+        return;
+    }
+    let voter = Server::plain().await;
+    let learner = voter.add_learner().await;
+    let (name, _listeners) = listen_for(&[&learner, &voter, &learner].map(Server::address)).await;
+    resolve_to(&[11, 12, 13]);
+    let client = connected(ClientConfig::new([name])).await;
+    until_states(&client, &[("127.0.0.11", "down"), ("127.0.0.12", "healthy"), ("127.0.0.13", "down")]).await;
+}
+
+#[tokio::test]
+async fn behind_one_name_one_bad_member_costs_no_lock_and_no_instance() {
+    if is_omitted("one name in front of a cluster") || !has_own_hosts() {
+        return;
+    }
+    let mut cluster = Cluster::start(3).await;
+    let (name, _listeners) = listen_for(&cluster.addresses()).await;
+    resolve_to(&[11, 12, 13]);
+    let mut holders = Vec::new();
+    for number in 0..12 {
+        holders.push(Holder::start(number.to_string(), ClientConfig::new([&name])).await);
+    }
+    let (leader, bad) = (cluster.leader().await, cluster.follower().await);
+    cluster.freeze(bad);
+    assert_unharmed(&mut holders, cluster.server(leader), "frozen").await;
+    cluster.come_back_alone(bad).await;
+    assert_unharmed(&mut holders, cluster.server(leader), "back as its own cluster").await;
+    for holder in holders.iter().cycle().take(60) {
+        holder.client.kv().put("/k", "").await.expect("put");
+    }
+    assert_eq!(cluster.server(bad).metrics().await.requests_of("Put"), 0);
+}
