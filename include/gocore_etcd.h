@@ -523,13 +523,21 @@ typedef struct gocore_etcd_client_config {
     int64_t close_timeout_ms;
     /* A directory in which the client keeps the last known instances of services and the last known configurations. If
        etcd does not answer a client with `lazy` within half a second, service views, configuration sources and managers
-       begin with them. It is created with mode 0700; several programs may use it. NULL: none. */
+       begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home directory.
+       NULL: none. */
     const char *cache_dir;
+    /* A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
+       whenever the client authenticates, so the password can change while the client runs. NULL: none. Since 0.3. */
+    const char *password_file;
+    /* Constant labels of all metrics, which tell the clients of one program apart. NULL: none. Since 0.3. */
+    const struct gocore_etcd_metadata *metric_labels;
+    /* How many there are. */
+    size_t metric_labels_len;
 } gocore_etcd_client_config;
 
 /* Every field of gocore_etcd_client_config at its default. */
 #define GOCORE_ETCD_CLIENT_CONFIG_INIT \
-    { sizeof(gocore_etcd_client_config), NULL, 0, NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL }
+    { sizeof(gocore_etcd_client_config), NULL, 0, NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0 }
 
 /* =================================================================================================================
  * Client
@@ -594,7 +602,7 @@ gocore_etcd_status gocore_etcd_client_status_json(const gocore_etcd_client *clie
                                                   char **json,
                                                   gocore_etcd_error **err);
 
-/* The figures of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
+/* The metrics of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
  * no request.
  *
  * Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
@@ -603,6 +611,17 @@ gocore_etcd_status gocore_etcd_client_status_json(const gocore_etcd_client *clie
 gocore_etcd_status gocore_etcd_client_metrics(const gocore_etcd_client *client,
                                               char **text,
                                               gocore_etcd_error **err);
+
+/* Replaces the user's password, or the file with it. Sends no request. The client uses it as soon as etcd refuses its
+ * token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
+ * leaderships and instances stay.
+ *
+ * Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_client_set_password(const gocore_etcd_client *client,
+                                                   const char *password,
+                                                   gocore_etcd_error **err);
 
 /* Closes the client: releases locks, revokes leases, ends every background task and completes the calls in flight.
  * Waits for all of this and for the resulting callbacks (but not inside a callback, and not for callbacks that the

@@ -23,6 +23,7 @@ mod output;
 mod register;
 mod settings;
 mod signals;
+mod staleness;
 mod supervisor;
 mod test_server;
 
@@ -155,7 +156,10 @@ fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitC
     settings.log();
     block_on(async {
         let client = settings.connect(Connect::Now).await?;
-        work(&client).await
+        tokio::select! {
+            outcome = work(&client) => outcome,
+            never = staleness::report(&client) => match never {},
+        }
     })
 }
 

@@ -47,10 +47,13 @@ pub(crate) struct Settings {
     /// The private key of the client certificate [$ETCDCTL_KEY]
     #[arg(long, global = true, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// The user [$ETCDCTL_USER]. The password comes from $ETCDCTL_PASSWORD alone, because everybody on the machine can
-    /// read the arguments of a program
+    /// The user [$ETCDCTL_USER]. The password comes from $ETCDCTL_PASSWORD or a file, because everybody on the machine
+    /// can read the arguments of a program
     #[arg(long, global = true, value_name = "NAME")]
     user: Option<String>,
+    /// A file with the user's password, which may change while the command runs [$GOCORE_ETCD_PASSWORD_FILE]
+    #[arg(long, global = true, value_name = "FILE")]
+    password_file: Option<PathBuf>,
     /// The prefix of all keys [$GOCORE_ETCD_PREFIX, else /go-core]
     #[arg(long, global = true)]
     prefix: Option<String>,
@@ -123,9 +126,16 @@ impl Settings {
         if let Some(prefix) = given(self.prefix.clone(), "GOCORE_ETCD_PREFIX")? {
             config = config.prefix(prefix);
         }
-        if let Some((name, password)) = self.user()? {
-            config = config.user(name, password);
-        }
+        let password_file = file(&self.password_file, "GOCORE_ETCD_PASSWORD_FILE")?;
+        config = match (self.user()?, password_file) {
+            (Some((name, _)), Some(file)) => config.user_with_password_file(name, file),
+            (Some((name, Some(password))), None) => config.user(name, password),
+            (Some((name, None)), None) => {
+                return Err(usage(format!("the password of the user {name} is missing: set $ETCDCTL_PASSWORD")));
+            }
+            (None, Some(_)) => return Err(usage("--password-file: given without a user")),
+            (None, None) => config,
+        };
         if let Some(tls) = self.tls()? {
             config = config.tls(tls);
         }
@@ -139,10 +149,6 @@ impl Settings {
     }
 
     fn tls(&self) -> Outcome<Option<TlsConfig>> {
-        let file = |flag: &Option<PathBuf>, name| match flag {
-            Some(path) => Ok(Some(path.clone())),
-            None => variable(name).map(|path| path.map(PathBuf::from)),
-        };
         let mut tls = TlsConfig::new();
         let files =
             (file(&self.cacert, "ETCDCTL_CACERT")?, file(&self.cert, "ETCDCTL_CERT")?, file(&self.key, "ETCDCTL_KEY")?);
@@ -161,7 +167,7 @@ impl Settings {
     }
 
     /// The user's name and password. As for etcdctl, `$ETCDCTL_USER` may contain both.
-    fn user(&self) -> Outcome<Option<(String, String)>> {
+    fn user(&self) -> Outcome<Option<(String, Option<String>)>> {
         let password = variable("ETCDCTL_PASSWORD")?;
         let (name, in_name) = match &self.user {
             Some(name) if name.contains(':') => {
@@ -177,10 +183,15 @@ impl Settings {
                 None => return Ok(None),
             },
         };
-        match password.or(in_name) {
-            Some(password) => Ok(Some((name, password))),
-            None => Err(usage(format!("the password of the user {name} is missing: set $ETCDCTL_PASSWORD"))),
-        }
+        Ok(Some((name, password.or(in_name))))
+    }
+}
+
+/// The path that a flag gives, or else its variable.
+fn file(flag: &Option<PathBuf>, name: &str) -> Outcome<Option<PathBuf>> {
+    match flag {
+        Some(path) => Ok(Some(path.clone())),
+        None => variable(name).map(|path| path.map(PathBuf::from)),
     }
 }
 

@@ -224,7 +224,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
     })
 }
 
-/// The figures of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
+/// The metrics of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
 /// no request.
 ///
 /// Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
@@ -240,6 +240,25 @@ pub extern "C" fn gocore_etcd_client_metrics(
         let out = Out::new(op, "text", text)?;
         // Keys, which the labels contain, are escaped.
         out.give_text(CString::new(handle(op, "client", client)?.client.metrics()).unwrap_or_default());
+        Ok(OK)
+    })
+}
+
+/// Replaces the user's password, or the file with it. Sends no request. The client uses it as soon as etcd refuses its
+/// token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
+/// leaderships and instances stay.
+///
+/// Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_client_set_password(
+    client: *const gocore_etcd_client,
+    password: *const c_char,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "client.set_password";
+    enter(op, err, || {
+        handle(op, "client", client)?.client.set_password(text(op, "password", password)?)?;
         Ok(OK)
     })
 }

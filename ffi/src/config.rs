@@ -9,6 +9,7 @@ use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{ClientConfig, Pem, Result, TlsConfig};
 
 use crate::args::{Input, array, bytes, choice, flag, input, milliseconds, must_be_zero, optional_text, text};
+use crate::descriptor::{gocore_etcd_metadata, metadata};
 
 /// Callbacks run on threads of the library. This is the default.
 pub const GOCORE_ETCD_CALLBACKS_THREADS: i32 = 0;
@@ -95,8 +96,16 @@ pub struct gocore_etcd_client_config {
     pub close_timeout_ms: i64,
     /// A directory in which the client keeps the last known instances of services and the last known configurations. If
     /// etcd does not answer a client with `lazy` within half a second, service views, configuration sources and managers
-    /// begin with them. It is created with mode 0700; several programs may use it. NULL: none.
+    /// begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home directory.
+    /// NULL: none.
     pub cache_dir: *const c_char,
+    /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
+    /// whenever the client authenticates, so the password can change while the client runs. NULL: none. Since 0.3.
+    pub password_file: *const c_char,
+    /// Constant labels of all metrics, which tell the clients of one program apart. NULL: none. Since 0.3.
+    pub metric_labels: *const gocore_etcd_metadata,
+    /// How many there are.
+    pub metric_labels_len: usize,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -122,10 +131,17 @@ pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -
         config = config.prefix(prefix);
     }
     let password = optional_text(op, "config.password", given.password)?;
-    match optional_text(op, "config.username", given.username)? {
-        Some(name) => config = config.user(name, password.unwrap_or_default()),
-        None if password.is_some() => return Err(invalid(op, "config.password", "given without a username")),
-        None => {}
+    let password_file = optional_text(op, "config.password_file", given.password_file)?;
+    match (optional_text(op, "config.username", given.username)?, password, password_file) {
+        (_, Some(_), Some(_)) => return Err(invalid(op, "config.password_file", "given together with a password")),
+        (Some(name), _, Some(file)) => config = config.user_with_password_file(name, file),
+        (Some(name), password, None) => config = config.user(name, password.unwrap_or_default()),
+        (None, Some(_), None) => return Err(invalid(op, "config.password", "given without a username")),
+        (None, None, Some(_)) => return Err(invalid(op, "config.password_file", "given without a username")),
+        (None, None, None) => {}
+    }
+    for (name, value) in metadata(op, "config.metric_labels", given.metric_labels, given.metric_labels_len)? {
+        config = config.metric_label(name, value);
     }
     if let Some(tls) = input(op, "config.tls", given.tls)? {
         config = config.tls(read_tls(op, tls)?);

@@ -59,9 +59,15 @@ public:
     /// use it. Empty on an error.
     static std::optional<Client> connect(const Config &config, const std::string &cache_dir, Error &error) noexcept
     {
+        return detail::contained(error, [&] { return connect_with(config, {cache_dir, {}, {}}, error); });
+    }
+    /// Connects to etcd, with further settings. Empty on an error.
+    static std::optional<Client> connect_with(const Config &config, const ConnectOptions &options,
+                                              Error &error) noexcept
+    {
         return detail::contained(error, [&] {
             gocore_etcd_client *client = nullptr;
-            const detail::PlainConfig plain(config, cache_dir, error);
+            const detail::PlainConfig plain(config, options, error);
             if (!error)
                 gocore_etcd_client_connect(plain.get(), &client, detail::Slot(error));
             return detail::taken_as<Client>(client);
@@ -87,8 +93,17 @@ public:
     }
     /// The state of the client as JSON, as gocore_etcd_client_status_json describes it. Empty on an error.
     std::string status_json(Error &error) const noexcept { return told(gocore_etcd_client_status_json, error); }
-    /// The figures of the client in the text format of Prometheus. Empty on an error.
+    /// The metrics of the client in the text format of Prometheus. Empty on an error.
     std::string metrics(Error &error) const noexcept { return told(gocore_etcd_client_metrics, error); }
+    /// Replaces the user's password, as gocore_etcd_client_set_password describes it. False on an error.
+    bool set_password(const std::string &password, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            const char *const text = detail::text(password, "invalid argument: password: must not contain NUL", error);
+            return !error &&
+                   gocore_etcd_client_set_password(handle_.get(), text, detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+        });
+    }
     /// The handle, for functions of the C interface.
     gocore_etcd_client *get() const noexcept { return handle_.get(); }
     /// Runs the handlers that are due on this thread (see Config::dispatch). Returns how many ran.
@@ -128,6 +143,14 @@ public:
     static Client connect(const Config &config, const std::string &cache_dir)
     {
         return *detail::thrown([&](Error &error) { return connect(config, cache_dir, error); });
+    }
+    static Client connect_with(const Config &config, const ConnectOptions &options)
+    {
+        return *detail::thrown([&](Error &error) { return connect_with(config, options, error); });
+    }
+    void set_password(const std::string &password) const
+    {
+        detail::thrown([&](Error &error) { return set_password(password, error); });
     }
     std::string key(const std::vector<std::string> &parts) const
     {

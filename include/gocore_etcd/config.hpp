@@ -4,6 +4,7 @@
 
 #include "error.hpp"
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -34,6 +35,17 @@ struct Config {
     std::chrono::duration<int32_t, std::milli> close_timeout{0};
 };
 
+/// Further settings of a client, for Client::connect_with. Empty fields select the default.
+struct ConnectOptions {
+    /// See Client::connect.
+    std::string cache_dir;
+    /// A file with the user's password, in place of Config::password. It is read again whenever the client
+    /// authenticates, so the password can change while the client runs.
+    std::string password_file;
+    /// Constant labels of all metrics, which tell the clients of one program apart.
+    std::map<std::string, std::string> metric_labels;
+};
+
 namespace detail {
 
 /// A text for C. An empty text means that there is none, and becomes NULL.
@@ -45,9 +57,16 @@ inline const char *optional_text(const std::string &given, const char *refusal, 
 /// A Config as a struct of C. It borrows the texts, and sets `error` if one of them contains NUL.
 class GOCORE_ETCD_CHANGED PlainConfig {
 public:
-    PlainConfig(const Config &config, const std::string &cache_dir, Error &error)
+    PlainConfig(const Config &config, const ConnectOptions &options, Error &error)
     {
-        plain_.cache_dir = optional_text(cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
+        plain_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
+        plain_.password_file =
+            optional_text(options.password_file, "invalid argument: password_file: must not contain NUL", error);
+        const char *const refusal = "invalid argument: metric_labels: must not contain NUL";
+        for (const auto &label : options.metric_labels)
+            labels_.push_back({text(label.first, refusal, error), text(label.second, refusal, error)});
+        plain_.metric_labels = labels_.data();
+        plain_.metric_labels_len = labels_.size();
         for (const std::string &endpoint : config.endpoints)
             endpoints_.push_back(text(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
         plain_.endpoints = endpoints_.data();
@@ -93,6 +112,7 @@ private:
     }
 
     std::vector<const char *> endpoints_;
+    std::vector<gocore_etcd_metadata> labels_;
     gocore_etcd_tls_config tls_ = GOCORE_ETCD_TLS_CONFIG_INIT;
     gocore_etcd_client_config plain_ = GOCORE_ETCD_CLIENT_CONFIG_INIT;
 };

@@ -30,7 +30,7 @@
 
 // A program may contain object files that were compiled with the header of an earlier version. So public classes keep
 // their size, and inline functions in `detail` whose own classes or results have grown get a new name.
-#define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v3")]]
+#define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v4")]]
 
 GOCORE_ETCD_BEGIN
 

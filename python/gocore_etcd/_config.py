@@ -60,6 +60,14 @@ class Settings:
     auto_sync_interval: int
     lazy: bool
     cache_dir: str | None
+    password_file: str | None = field(repr=False)
+    metric_labels: dict[str, str]
+
+    def __post_init__(self) -> None:
+        if self.password_file is not None and self.username is None:
+            raise invalid(_OP, "password_file", "given without a username")
+        if self.password_file is not None and self.password is not None:
+            raise invalid(_OP, "password_file", "given together with a password")
 
 
 def endpoint_list(endpoints: str | Iterable[str]) -> list[str]:
@@ -69,6 +77,13 @@ def endpoint_list(endpoints: str | Iterable[str]) -> list[str]:
     if isinstance(endpoints, bytes | bytearray | Mapping) or not isinstance(endpoints, Iterable):
         raise _wrong_type("endpoints", "str or several of them", endpoints)
     return [checked(f"endpoints[{index}]", each, str, "str") for index, each in enumerate(endpoints)]
+
+
+def labels(given: Mapping[str, str] | None) -> dict[str, str]:
+    """Return a copy of the constant labels of the metrics."""
+    name, words = "metric_labels", "a mapping of str to str"
+    items = (checked(name, given, Mapping | None, words) or {}).items()
+    return {checked(name, key, str, words): checked(name, value, str, words) for key, value in items}
 
 
 def checked(argument: str, value: T, kind: type | UnionType, words: str) -> T:

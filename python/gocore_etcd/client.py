@@ -50,7 +50,11 @@ class Client(WithLeases, WithLocks, WithElections, WithCandidacies, WithRegistry
             within their limits. A wrong user name or password is reported by these calls.
         cache_dir: a directory in which the client keeps the last known instances of services and the last known
             configurations. If etcd does not answer a ``lazy`` client within half a second, service views, configuration
-            sources and managers begin with them. It is created with mode 0700; several programs may use it.
+            sources and managers begin with them. It is created with mode 0700; several programs may use it. A
+            leading ``~/`` is the home directory.
+        password_file: a file with the password, in place of ``password``. Line breaks at its end are ignored. It is
+            read again whenever the client authenticates, so the password can change while the client runs.
+        metric_labels: constant labels of all metrics, which tell the clients of one program apart.
 
     Raises:
         InvalidArgumentError: arguments are invalid. The message lists every problem with the argument's name.

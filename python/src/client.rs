@@ -1,5 +1,6 @@
 //! Connects and closes clients.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,9 +66,14 @@ impl Client {
             .and_then(|status| document::dict(py, &status))
     }
 
-    /// The figures of the client, for Prometheus.
+    /// The metrics of the client, for Prometheus.
     fn metrics(&self, py: Python<'_>) -> PyResult<String> {
         enter(py, "client.metrics", || Ok(self.connection("client.metrics")?.client.metrics()))
+    }
+
+    /// Replaces the user's password.
+    fn set_password(&self, py: Python<'_>, password: String) -> PyResult<()> {
+        enter(py, "client.set_password", || self.connection("client.set_password")?.client.set_password(password))
     }
 
     /// Joins `parts` to a key below the prefix.
@@ -133,6 +139,8 @@ pub(crate) struct Settings {
     auto_sync_interval: u64,
     lazy: bool,
     cache_dir: Option<PathBuf>,
+    password_file: Option<PathBuf>,
+    metric_labels: BTreeMap<String, String>,
 }
 
 impl From<Settings> for ClientConfig {
@@ -146,7 +154,13 @@ impl From<Settings> for ClientConfig {
             .lazy(settings.lazy)
             .cache_dir(settings.cache_dir.unwrap_or_default());
         if let Some(name) = settings.username {
-            config = config.user(name, settings.password.unwrap_or_default());
+            config = match settings.password_file {
+                Some(file) => config.user_with_password_file(name, file),
+                None => config.user(name, settings.password.unwrap_or_default()),
+            };
+        }
+        for (name, value) in settings.metric_labels {
+            config = config.metric_label(name, value);
         }
         match settings.tls {
             Some(tls) => config.tls(tls.into()),

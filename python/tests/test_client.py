@@ -67,6 +67,8 @@ WRONG_TYPES = {
     "auto_sync_interval": (["5", True], "seconds or a timedelta"),
     "lazy": ([None, "no", 1], "bool"),
     "cache_dir": ([5, b"/cache"], "str or os.PathLike[str]"),
+    "password_file": ([5, b"hush"], "str or os.PathLike[str]"),
+    "metric_labels": ([5, "a=b", [("a", "b")]], "a mapping of str to str"),
     "tls": ([True, "hush.pem", {"ca": "hush"}], "a TlsConfig"),
     "tls.ca": ([5, bytearray(b"hush")], "PEM as bytes or str, or the path of a file"),
     "tls.cert": ([5, bytearray(b"hush")], "PEM as bytes or str, or the path of a file"),

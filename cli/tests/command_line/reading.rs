@@ -95,3 +95,14 @@ async fn what_others_wrote_never_controls_the_terminal() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_watch_says_when_it_is_behind_and_when_it_is_current_again() {
+    let (shell, proxy) = Shell::open().await.behind_proxy();
+    let mut watch = shell.start(&["leader", "boss", "--watch"]);
+    assert_eq!(watch.line().await, "nobody leads");
+    proxy.cut();
+    assert!(watch.message().await.contains("the watch is behind"));
+    proxy.pass();
+    assert!(watch.message().await.contains("the watch is current again"));
+}

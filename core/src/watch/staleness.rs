@@ -6,6 +6,10 @@ use std::time::Duration;
 use crate::mutex::locked;
 use crate::time::BootTime;
 
+/// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. A watch that
+/// fails again within this time is as old as before.
+const CATCH_UP_TIME: Duration = Duration::from_secs(1);
+
 /// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.
 ///
 /// The state is current while the watch is connected and its consumer needs no snapshot.
@@ -60,7 +64,7 @@ impl Staleness {
     }
 
     pub(super) fn connected(&self) {
-        locked(&self.0).is_connected = true;
+        locked(&self.0).connected(BootTime::now);
     }
 
     /// Changes after `since` may be missing.
@@ -80,7 +84,8 @@ enum SnapshotState {
 /// The decisions, with the time as a parameter.
 #[derive(Debug)]
 struct State {
-    is_connected: bool,
+    /// None while the watch is not connected.
+    connected_at: Option<BootTime>,
     snapshot: SnapshotState,
     has_snapshot: bool,
     /// While the state is not current: since when.
@@ -92,11 +97,11 @@ struct State {
 impl State {
     fn new(needs_snapshot: bool, now: BootTime) -> Self {
         let snapshot = if needs_snapshot { SnapshotState::Needed } else { SnapshotState::Applied };
-        Self { is_connected: false, snapshot, has_snapshot: false, since: now, initial_age: Duration::ZERO }
+        Self { connected_at: None, snapshot, has_snapshot: false, since: now, initial_age: Duration::ZERO }
     }
 
     fn is_current(&self) -> bool {
-        self.is_connected && self.snapshot == SnapshotState::Applied
+        self.connected_at.is_some() && self.snapshot == SnapshotState::Applied
     }
 
     fn age(&self, now: BootTime) -> Duration {
@@ -104,14 +109,18 @@ impl State {
     }
 
     fn mark_stale(&mut self, since: BootTime) {
-        if self.is_current() {
+        if self.is_current() && self.connected_at.is_some_and(|at| since > at.plus(CATCH_UP_TIME)) {
             self.since = since;
         }
     }
 
+    fn connected(&mut self, now: impl FnOnce() -> BootTime) {
+        self.connected_at.get_or_insert_with(now);
+    }
+
     fn disconnected(&mut self, since: BootTime) {
         self.mark_stale(since);
-        self.is_connected = false;
+        self.connected_at = self.connected_at.filter(|_| mistake!("current-while-disconnected"));
     }
 
     fn start_from_cache(&mut self, age: Duration, now: BootTime) {

@@ -229,7 +229,7 @@ impl Task {
                 () = overdue.passed() => self.check_unanswered(&mut requests, &mut ids).await?,
                 () = &mut tick => {
                     let now = BootTime::now();
-                    if self.watches.is_empty() || answers.is_receiving() {
+                    if self.watches.is_empty() || answers.is_receiving() || mistake!("silent-watch-stream-kept") {
                         heartbeat.heard(now);
                     }
                     match heartbeat.tick(ids.server(), now) {
@@ -243,7 +243,8 @@ impl Task {
                             heartbeat.heard(at);
                         }
                         Action::Unanswered(..) => {
-                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.heard_at()));
+                            let since = if mistake!("silence-not-counted-in-the-age") { now } else { heartbeat.heard_at() };
+                            self.watches.values().for_each(|watch| watch.fell_silent(since));
                             placement.suspect();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
                             return Err(failed("no sign of life"));

@@ -13,7 +13,7 @@ from gocore_etcd._time import DEFAULT, DEFAULT_LIMIT, limit
 
 if TYPE_CHECKING:
     import os
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
     from gocore_etcd._config import TlsConfig
     from gocore_etcd._status import ClientStatus
@@ -43,6 +43,8 @@ class ClientBase:
         auto_sync_interval: Seconds | None = None,
         lazy: bool = False,
         cache_dir: str | os.PathLike[str] | None = None,
+        password_file: str | os.PathLike[str] | None = None,
+        metric_labels: Mapping[str, str] | None = None,
     ) -> None:
         # Only the types are checked here. The core checks the values, all at once.
         config = _lazy.config
@@ -57,6 +59,8 @@ class ClientBase:
             auto_sync_interval=config.optional_ns("auto_sync_interval", auto_sync_interval),
             lazy=config.checked("lazy", lazy, bool, "bool"),
             cache_dir=config.optional_path("cache_dir", cache_dir),
+            password_file=config.optional_path("password_file", password_file),
+            metric_labels=config.labels(metric_labels),
         )
         self._kept: dict[object, None] = {}
         """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
@@ -89,11 +93,24 @@ class ClientBase:
         return self._connected("client.status").status()
 
     def metrics(self) -> str:
-        """Return the figures of the client in the text format of Prometheus. Sends no request.
+        """Return the metrics of the client in the text format of Prometheus. Sends no request.
 
-        The content type is ``text/plain; version=0.0.4``.
+        The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
+        :class:`gocore_etcd.prometheus.Collector`.
         """
         return self._connected("client.metrics").metrics()
+
+    def set_password(self, password: str) -> None:
+        """Replace the user's password, or the file with it. Sends no request.
+
+        The client uses it as soon as etcd refuses its token. Call this before the password changes in etcd, or within
+        half of the shortest TTL after that. Then locks, leaderships and instances stay.
+
+        Raises:
+            UnauthenticatedError: the client has no user.
+
+        """
+        self._connected("client.set_password").set_password(_lazy.config.checked("password", password, str, "str"))
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ErrorKind};
+use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
 use gocore_etcd_tests::{Auth, Log, Server, ServerOptions, eventually};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::story::{SOON, as_user, client_of_user};
+use crate::story::{SOON, as_user, client_of_user, connected};
 
 const LIFE: Duration = Duration::from_secs(2);
 /// When a token has expired for certain.
@@ -69,4 +69,35 @@ async fn neither_password_nor_token_is_ever_logged() {
     for secret in [auth.password.as_str(), "wrong secret", "eyJ"] {
         assert!(!log.contains(secret) && !format!("{error} {error:?}").contains(secret), "{secret:?} is shown");
     }
+}
+
+#[tokio::test]
+async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_one() {
+    const NEW: &str = "the new secret";
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let (auth, log) = (server.auth().expect("authentication is on"), Log::begin("gocore_etcd_core=info"));
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, format!("{}\n", auth.password)).expect("written");
+    let config = ClientConfig::new([server.endpoint()]).user_with_password_file(&auth.user, file.path());
+    let clients = [connected(config).await, client_of_user(&server).await, client_of_user(&server).await];
+    let [with_file, informed, uninformed] = &clients;
+    let kept = [with_file.lock("a", TTL * 2).await.expect("lock"), informed.lock("b", TTL * 2).await.expect("lock")];
+    let lost = uninformed.lock("c", TTL * 2).await.expect("lock");
+
+    server.client().await.user_change_password(auth.user.as_str(), NEW).await.expect("changed");
+    for client in &clients {
+        let error = client.kv().get(client.key(["k"])).await.expect_err("the old password");
+        assert_eq!(error.kind(), ErrorKind::Unauthenticated, "{error}");
+    }
+    std::fs::write(&file, NEW).expect("written");
+    informed.set_password(NEW).expect("it has a user");
+    for client in [with_file, informed] {
+        client.kv().get(client.key(["k"])).await.expect("the new password is tried without a pause");
+    }
+    if !server.etcd().version.renews_without_token() {
+        timeout(2 * SOON, lost.lost()).await.expect("lost");
+        log.until(SOON, &["WARN", "session was lost", "refuses the user's name or password"]).await;
+    }
+    assert!(kept.iter().all(|lock| lock.is_held()));
+    assert!(!log.text().contains(NEW));
 }

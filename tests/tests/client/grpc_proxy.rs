@@ -162,6 +162,21 @@ async fn what_the_proxy_cannot_renew_for_a_user_is_refused_and_the_rest_works() 
     direct.lock("k", TTL).await.expect("lock").unlock().await.expect("unlock");
 }
 
+/// The proxy answers pings itself, and must not get a progress request.
+#[tokio::test]
+async fn a_watch_reports_that_the_etcd_behind_the_proxy_is_frozen() {
+    let server = Server::plain().await;
+    let proxy = GrpcProxy::start(&server).await;
+    let ours = client([proxy.endpoint()]).await;
+    let mut watch = ours.kv().watch("/idle").expect("watch");
+    while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
+    server.freeze();
+    let update = timeout(2 * SOON, watch.next()).await.expect("reported").expect("open");
+    assert_eq!(update, WatchUpdate::Connected(false));
+    let age = ours.status().watches[0].age_seconds;
+    assert!(age >= Some(10.0), "{age:?}: it counts from the last sign of life");
+}
+
 /// The proxy of etcd 3.4 allows a ping every 5 minutes, and ends the connection at the fourth early one.
 #[tokio::test]
 async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_few_pings() {

@@ -1,4 +1,4 @@
-//! A client tells what it holds, and its figures follow what happens.
+//! A client reports what it holds, and its metrics follow what happens.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use crate::story::client_of;
 
 const TTL: Duration = Duration::from_secs(4);
 
-/// The value of a figure, with its labels as in the text. 0 if it is not there yet.
+/// The value of a series, with its labels as in the text. Panics if it does not exist: Prometheus would miss its first increase.
 fn figure(client: &Client, name: &str) -> f64 {
     let text = client.metrics();
     let value = text.lines().find_map(|line| line.strip_prefix("gocore_etcd_")?.strip_prefix(name)?.strip_prefix(' '));
-    value.map_or(0.0, |value| value.parse().expect("a number"))
+    value.unwrap_or_else(|| panic!("{name} is missing in\n{text}")).parse().expect("a number")
 }
 
 async fn until_above(client: &Client, name: &str, value: f64) {
@@ -56,12 +56,14 @@ async fn a_client_tells_its_state_and_counts_what_happens() {
     assert_eq!(figure(&client, "watch_events_waiting"), 0.0);
 
     // An operator deletes the instance and the lock.
+    assert_eq!(figure(&client, r#"losses_total{kind="lock",reason="deleted"}"#), 0.0);
     etcd.kv_client().delete(instance.key(), None).await.expect("delete");
     until_above(&client, "instances_registered_again_total", 0.0).await;
     let all = etcd_client::DeleteOptions::new().with_prefix();
     etcd.kv_client().delete(lock.key(), Some(all)).await.expect("delete");
     until_above(&client, r#"losses_total{kind="lock",reason="deleted"}"#, 0.0).await;
     assert_eq!(states(&client.status().locks), [(lock.key(), "lost")]);
+    assert_eq!(figure(&client, r#"held{kind="lock"}"#), 0.0);
 
     // etcd does not answer for longer than the TTL.
     server.freeze();
@@ -94,6 +96,8 @@ async fn a_client_tells_its_state_and_counts_what_happens() {
         held.iter().all(Vec::is_empty).then_some(())
     };
     eventually(TTL, "nothing is listed any more", nothing).await;
+    client.close().await.expect("close");
+    assert_eq!(figure(&client, "connected"), 0.0);
 }
 
 #[tokio::test]

@@ -3,20 +3,20 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Range, WatchUpdate};
-use gocore_etcd_tests::{Cluster, eventually};
+use gocore_etcd_core::{Client, ClientConfig, Range, WatchOptions, WatchUpdate};
+use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::{Cluster, Server, eventually};
 use tokio::time::{Instant, timeout};
 
 use crate::{SOON, next};
 
-/// The minimum that a configuration accepts.
-const PING: Duration = Duration::from_secs(5);
-const PONG: Duration = Duration::from_secs(1);
+/// As behind a proxy that answers pings itself, they detect nothing.
+const NO_PINGS: Duration = Duration::from_secs(3600);
 
 #[tokio::test]
-async fn a_watch_alone_on_a_dead_connection_is_found_out_by_pings() {
+async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
     let cluster = Cluster::start(3).await;
-    let config = ClientConfig::new(cluster.endpoints()).keep_alive(PING, PONG);
+    let config = ClientConfig::new(cluster.endpoints()).keep_alive(NO_PINGS, NO_PINGS);
     let client = Client::connect(config).await.expect("connect");
     let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
@@ -31,9 +31,29 @@ async fn a_watch_alone_on_a_dead_connection_is_found_out_by_pings() {
     let member = eventually(SOON, "a member serves the watch", serves).await;
     // The connection stays open, but nothing is forwarded.
     cluster.proxy(member).black_hole();
-    let since = Instant::now();
     cluster.client(member).await.kv_client().put("/w/k", "v", None).await.expect("put");
     let update = timeout(2 * SOON, next(&mut watch)).await.expect("told, although the member is still silent");
     assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
-    assert!(since.elapsed() < PING + PONG + SOON / 2, "{:?}", since.elapsed());
+}
+
+/// etcd answers no progress request while a watch starts after the store's revision, which is true of every new watch.
+#[tokio::test]
+async fn idle_watches_stay_connected_for_one_message_in_three_seconds() {
+    let server = Server::plain().await;
+    let clients = [client_of(&server).await, client_of(&server).await];
+    let revision = clients[0].kv().put("/other", "").await.expect("put");
+    let mut watches = Vec::new();
+    for (client, start) in clients.iter().zip([revision, revision + 1]) {
+        let mut watch = client.kv().watch_with("/idle", WatchOptions::new().start_revision(start)).expect("watch");
+        assert_eq!(watch.next().await.expect("open"), WatchUpdate::Connected(true));
+        watches.push(watch);
+    }
+    let (started, before) = (Instant::now(), server.metrics().await);
+    let updates = futures_util::future::select_all(watches.iter_mut().map(|watch| Box::pin(watch.next())));
+    let update = timeout(Duration::from_secs(7), updates).await.map(|(update, ..)| update);
+    assert!(update.is_err(), "{update:?}");
+    let after = server.metrics().await;
+    let messages = after.messages_of("Watch") - before.messages_of("Watch");
+    assert!((2..=2 * (started.elapsed().as_secs() / 3 + 1)).contains(&messages), "{messages}");
+    assert_eq!((after.requests(), after.proposals()), (before.requests(), before.proposals()));
 }

@@ -12,20 +12,22 @@ fn age(state: &State, now: u64) -> u64 {
 fn the_age_counts_from_the_first_loss_until_the_watch_is_connected_again() {
     let mut state = State::new(false, at(1));
     assert_eq!(age(&state, 3), 2, "from the creation");
-    state.is_connected = true;
+    state.connected(|| at(3));
     assert_eq!(age(&state, 4), 0);
     state.disconnected(at(5));
     state.disconnected(at(7));
     assert_eq!(age(&state, 9), 4);
-    state.is_connected = true;
+    state.connected(|| at(10));
     assert_eq!(age(&state, 10), 0);
+    state.disconnected(at(10));
+    assert_eq!(age(&state, 11), 6, "it had no time to catch up");
 }
 
 #[test]
 fn a_state_from_the_cache_keeps_its_age_until_a_snapshot_is_applied() {
     let mut state = State::new(true, at(1));
     state.start_from_cache(Duration::from_secs(1000), at(2));
-    state.is_connected = true;
+    state.connected(|| at(2));
     state.snapshot_applied();
     assert_eq!(age(&state, 3), 1001, "no snapshot was delivered");
     state.snapshot = SnapshotState::Delivered(at(4));

@@ -36,6 +36,19 @@ static void nul(etcd::Client &client)
     config.password = cut;
     CHECK(!etcd::Client::connect(config, error));
     CHECK(std::string(error.what()).find("config.password: ") != std::string::npos);
+    CHECK(!client.set_password("new", error) && error.status() == GOCORE_ETCD_STATUS_UNAUTHENTICATED);
+
+    config.username = "app";
+    config.password.clear();
+    config.lazy = true;
+    etcd::ConnectOptions options;
+    options.metric_labels = {{"cluster", "east"}};
+    const auto labelled = etcd::Client::connect_with(config, options);
+    CHECK(labelled.metrics().find("gocore_etcd_connected{cluster=\"east\"} 0\n") != std::string::npos);
+    CHECK(labelled.set_password("new", error) && !error);
+    options.password_file = "/";
+    CHECK(!etcd::Client::connect_with(config, options, error));
+    CHECK(std::string(error.what()).find("password_file: is not a file") != std::string::npos);
 }
 
 static void locks(etcd::Client &client)

@@ -1,0 +1,29 @@
+//! Reports on standard error when the output of a watch may be out of date.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use gocore_etcd_core::Client;
+
+use crate::failure::say;
+
+/// How often the status is read.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+/// A watch that moves to another member is current again within this many seconds.
+const MAX_AGE: f64 = 1.0;
+
+/// Reports when a watch of `client` falls behind, and when it is current again.
+pub(crate) async fn report(client: &Client) -> Infallible {
+    let mut is_reported = false;
+    loop {
+        tokio::time::sleep(INTERVAL).await;
+        let age = client.status().watches.iter().filter_map(|watch| watch.age_seconds).fold(0.0, f64::max);
+        if age > MAX_AGE && !is_reported {
+            say(&format!("the watch is behind: no news from etcd for {age:.0} s, so the output may be out of date"));
+            is_reported = true;
+        } else if age == 0.0 && std::mem::take(&mut is_reported) {
+            say("the watch is current again");
+        }
+    }
+}
