@@ -590,10 +590,10 @@ gocore_etcd_status gocore_etcd_client_below(const gocore_etcd_client *client,
                                             char **prefix,
                                             gocore_etcd_error **err);
 
-/* The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `state`, `in_use` and
- * `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`, `instances`, `leases` and
- * `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are seconds since 1970. Sends no
- * request.
+/* The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
+ * `state`, `in_use` and `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`,
+ * `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are seconds
+ * since 1970. Sends no request.
  *
  * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
  * INVALID_ARGUMENT. Since 0.2.

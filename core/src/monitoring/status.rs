@@ -10,7 +10,7 @@ use crate::error::{Error, ErrorKind};
 #[non_exhaustive]
 pub struct ClientStatus {
     /// Whether an endpoint answers, as far as the client knows. It notices a silent member with the next request or
-    /// renewal, or after 13 s.
+    /// renewal, and within 15 s if it sends nothing. False after the client was closed.
     pub connected: bool,
     /// When `connected` last changed, in seconds since 1970.
     pub since: u64,

@@ -60,6 +60,7 @@ impl Transport {
             }
             tasks.spawn(transport.connected(keyspace.prefix(), config.request_timeout));
         }
+        tasks.spawn(transport.clone().probe_while_idle());
         if transport.has_user() {
             tasks.spawn(transport.clone().renew_for_raw());
         }

@@ -16,6 +16,7 @@
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
 //! - `authentication`, `call`: the same with a new token, if etcd refuses the present one
 //! - `keep_alive_stream`, `watch_stream`: the raw streams
+//! - `idle_probe`: probes for a client that hears nothing from etcd
 //! - `host_names`: one endpoint for each address of a name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members, connecting
 //!
@@ -23,8 +24,8 @@
 //! A request fails only at its deadline, with a definite error from the server, or, if it is a write, because its
 //! connection was lost after the write was sent. When a member is killed, only the writes in flight on it fail. A
 //! member that is frozen or partitioned is abandoned within two seconds of the first request or renewal that it does
-//! not answer. Without requests and renewals, pings detect the failure after 13 s. The member is used again once it
-//! answers.
+//! not answer. A watch stream detects the failure within 6 s, and a client that sends nothing within 15 s. The member
+//! is used again once it answers.
 
 mod attempt;
 mod authentication;
@@ -41,6 +42,7 @@ mod handle;
 mod health;
 mod host_names;
 pub(crate) mod http2;
+mod idle_probe;
 mod in_flight;
 mod keep_alive_stream;
 mod our_cluster;

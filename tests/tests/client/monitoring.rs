@@ -112,3 +112,13 @@ async fn the_requests_of_one_operation_are_inside_its_span() {
         assert!(!log.lines(&[&within]).is_empty(), "{within}: {}", log.text());
     }
 }
+
+#[tokio::test]
+async fn a_client_that_sends_nothing_notices_that_etcd_is_frozen() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    server.freeze();
+    eventually(TTL * 10, "it is not connected", async || (!client.status().connected).then_some(())).await;
+    server.thaw();
+    until_above(&client, "connected", 0.0).await;
+}

@@ -1,0 +1,39 @@
+//! Probes the endpoints of a client that hears nothing from etcd, so that its status does not say `connected` for ever.
+
+use std::time::Duration;
+
+use super::handle::Transport;
+use super::health::{HealthSignal, HealthState};
+use crate::time::{BootTime, jittered, sleep_until};
+
+/// After so long without any answer, one endpoint is probed.
+const IDLE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// If that one has not answered by then, all others are.
+const OTHERS_DELAY: Duration = Duration::from_secs(1);
+
+impl Transport {
+    /// Runs until the client closes. Endpoints that are not healthy are probed anyway.
+    pub(super) async fn probe_while_idle(self) {
+        let mut probed_at = BootTime::now();
+        loop {
+            let heard_at = self.monitor().activity().last_message().max(probed_at);
+            sleep_until(heard_at.plus(jittered(IDLE_INTERVAL))).await;
+            if self.monitor().activity().last_message() > heard_at {
+                continue;
+            }
+            probed_at = BootTime::now();
+            let endpoints = self.endpoints();
+            let healthy: Vec<_> =
+                endpoints.iter().filter(|endpoint| endpoint.state() == HealthState::Healthy).collect();
+            let Some(first) = fastrand::choice(&healthy).filter(|_| !mistake!("idle-client-not-probed")) else {
+                continue;
+            };
+            first.report(HealthSignal::Doubt);
+            tokio::time::sleep(OTHERS_DELAY).await;
+            if !first.was_alive_after(probed_at) {
+                healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::Doubt));
+            }
+        }
+    }
+}
