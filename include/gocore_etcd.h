@@ -33,9 +33,9 @@
  *   limit is in its configuration. Each says so under "Threads". All others never wait: those that read a handle, those that
  *   start something and call back, those named _free and _cancel.
  *   A thread that waits may do the library's work meanwhile, its I/O among it, if its stack has room for that (768 KiB): so
- *   an answer wakes no other thread. Nothing of the application's runs there. A thread that is cancelled (pthread_cancel,
- *   deferred as it is by default) in a call ends after it; a call must not be left by longjmp. The library raises no
- *   SIGPIPE.
+ *   an answer wakes no other thread. It does so for the first 10 ms or so of a call, with its signals blocked, so
+ *   nothing of the application's runs there, not even a signal handler. A thread that is cancelled (pthread_cancel, deferred
+ *   as it is by default) in a call ends after it; a call must not be left by longjmp. The library raises no SIGPIPE.
  *
  * ERRORS
  *   A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is NULL
@@ -67,7 +67,8 @@
  *   runs, and `user_free` has run before the function returns. Otherwise outputs are written before the first callback can
  *   run; callbacks run one at a time for each subscription, on a thread of the library that does nothing else meanwhile
  *   (or in gocore_etcd_client_dispatch, for a client that was connected so): a slow one delays its own subscription only.
- *   These threads have a stack of 8 MiB.
+ *   These threads have a stack of 8 MiB. Beyond 32 of them, more are only started when no callback has returned for 100 ms,
+ *   and for the report of a loss.
  *   What a callback gets as a const pointer is borrowed until it returns; where it can be kept, a function _clone does so.
  *   A callback can end its own subscription with gocore_etcd_subscription_cancel_current, even if the program has not
  *   received the handle yet.
@@ -749,7 +750,7 @@ gocore_etcd_status gocore_etcd_client_dispatch(gocore_etcd_client *client,
                                                gocore_etcd_error **err);
 
 /* A file descriptor that is readable while callbacks are due, for poll, select or epoll. Never read from it or close
- * it.
+ * it. Edge-triggered polling works too: if gocore_etcd_client_dispatch leaves callbacks due, there is a new edge.
  *
  * Ownership: it belongs to the client and is closed with the last handle of it. -1 if `client` is NULL or was
  * connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.
@@ -1265,11 +1266,19 @@ typedef struct gocore_etcd_txn {
     const struct gocore_etcd_lock *guard;
     /* An additional condition: this leadership is still held. NULL: none. */
     const struct gocore_etcd_leadership *leadership;
+    /* Further locks that must be held, as `guard`. */
+    const struct gocore_etcd_lock *const *guards;
+    /* How many there are. */
+    size_t guards_len;
+    /* Further leaderships that must be held. */
+    const struct gocore_etcd_leadership *const *leaderships;
+    /* How many there are. */
+    size_t leaderships_len;
 } gocore_etcd_txn;
 
 /* Every field of gocore_etcd_txn at its default. */
 #define GOCORE_ETCD_TXN_INIT \
-    { sizeof(gocore_etcd_txn), NULL, 0, NULL, 0, NULL, 0, NULL, NULL }
+    { sizeof(gocore_etcd_txn), NULL, 0, NULL, 0, NULL, 0, NULL, NULL, NULL, 0, NULL, 0 }
 
 /* Executes a transaction. Conditions that do not hold are not an error: gocore_etcd_txn_result_succeeded is then
  * false.

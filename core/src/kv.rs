@@ -129,16 +129,33 @@ impl Kv {
     /// refuses the transaction because it has too many operations or writes a key twice ([`Txn`] lists the limits);
     /// nothing is applied then. Lost if a [guard](Txn::guarded_by) does not hold and the transaction has no other
     /// conditions and no alternative operations. Other conditions that do not hold are not an error:
-    /// [`TxnResult::succeeded`] is false.
+    /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in either
+    /// branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
         let kind = if txn.writes() { CallKind::Write } else { CallKind::Read };
         let refusal_means_lost = txn.refusal_means_lost();
         let key = txn.first_key().to_vec();
-        let result = self.kv_client.clone().named("kv.commit").commit(txn, kind).await?;
+        let mut keys = Vec::new();
+        txn.collect_keys(&mut keys, MAX_NAMED_KEYS + 1);
+        let result = self.kv_client.clone().named("kv.commit").commit(txn, kind).await;
+        let result = result.map_err(|error| match error.kind() {
+            ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
+            _ => error,
+        })?;
         if refusal_means_lost && !result.succeeded {
             let error = Error::new(ErrorKind::Lost, "kv.commit").with_key(key);
             return Err(error.with_detail("the lock or leadership of the guard is no longer held; nothing was written"));
         }
         Ok(result)
     }
+}
+
+/// How many keys of a refused transaction its error names.
+const MAX_NAMED_KEYS: usize = 4;
+
+fn denied_for_one_of(keys: &[Vec<u8>]) -> Error {
+    let named: Vec<_> = keys.iter().take(MAX_NAMED_KEYS).map(|key| crate::error::printable(key)).collect();
+    let more = if keys.len() > MAX_NAMED_KEYS { " and more" } else { "" };
+    let detail = format!("for at least one of the keys {}{more}; etcd does not say for which", named.join(", "));
+    Error::new(ErrorKind::PermissionDenied, "kv.commit").with_detail(detail)
 }

@@ -252,6 +252,23 @@ impl Txn {
         }
     }
 
+    /// Adds the different keys of its conditions and operations to `keys`, until there are `max`.
+    pub(crate) fn collect_keys(&self, keys: &mut Vec<Vec<u8>>, max: usize) {
+        let add = |keys: &mut Vec<Vec<u8>>, key: &Vec<u8>| {
+            if keys.len() < max && !keys.contains(key) {
+                keys.push(key.clone());
+            }
+        };
+        for op in self.then.iter().chain(&self.otherwise) {
+            match op {
+                Op::Put { key, .. } => add(keys, key),
+                Op::Get(range) | Op::Delete(range) => add(keys, &range.key),
+                Op::Txn(txn) => txn.collect_keys(keys, max),
+            }
+        }
+        self.compares.iter().for_each(|compare| add(keys, &compare.key));
+    }
+
     pub(crate) fn into_request(self) -> TxnRequest {
         TxnRequest {
             compare: self.compares.into_iter().map(Compare::into_request).collect(),

@@ -1,7 +1,7 @@
 //! How callbacks reach C: what they receive, and the threads that run them.
 //!
 //! - `user_data`: the pointer that C passes with a callback, given back exactly once
-//! - `pool`: threads for callbacks, as many as are busy at once, so that a slow callback delays no other
+//! - `pool`: threads for callbacks, which are added so that a slow callback delays no other
 //! - `dispatch`: the queue of a client whose application runs the callbacks itself
 //! - `events`: a subscription, which runs one callback at a time, can be cancelled from any thread, and ends once
 //! - `stream`: a subscription to a stream of events
@@ -50,6 +50,14 @@ impl CallbackExecutor {
             CallbackExecutor::Threads => pool::push(job),
             CallbackExecutor::Dispatch(queue) => queue.push(job),
             CallbackExecutor::Own(thread) => thread.push(job),
+        }
+    }
+
+    /// As [`push`](Self::push), for the report of a loss, which does not wait for the library's threads to work off a burst.
+    pub(crate) fn push_urgent(&self, job: Job) {
+        match self {
+            CallbackExecutor::Threads => pool::push_urgent(job),
+            CallbackExecutor::Dispatch(_) | CallbackExecutor::Own(_) => self.push(job),
         }
     }
 

@@ -127,6 +127,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             callback(user_data, number(state), place(state), token(state), problem);
         };
         subscribe(op, &client, news, user, call, |events| {
+            events.make_urgent();
             let shared = CandidacyShared { key: full, candidacy: begun, client: client.clone(), events };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
         })?;

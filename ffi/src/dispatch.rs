@@ -48,7 +48,7 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 }
 
 /// A file descriptor that is readable while callbacks are due, for poll, select or epoll. Never read from it or close
-/// it.
+/// it. Edge-triggered polling works too: if gocore_etcd_client_dispatch leaves callbacks due, there is a new edge.
 ///
 /// Ownership: it belongs to the client and is closed with the last handle of it. -1 if `client` is NULL or was
 /// connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.

@@ -125,6 +125,14 @@ pub struct gocore_etcd_txn {
     pub guard: *const gocore_etcd_lock,
     /// An additional condition: this leadership is still held. NULL: none.
     pub leadership: *const gocore_etcd_leadership,
+    /// Further locks that must be held, as `guard`.
+    pub guards: *const *const gocore_etcd_lock,
+    /// How many there are.
+    pub guards_len: usize,
+    /// Further leaderships that must be held.
+    pub leaderships: *const *const gocore_etcd_leadership,
+    /// How many there are.
+    pub leaderships_len: usize,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -184,6 +192,12 @@ fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<T
     }
     if let Some(leader) = optional_handle(op, given.leadership)? {
         plan = plan.guarded_by(&*leader.held);
+    }
+    for lock in array(op, "txn.guards", given.guards, given.guards_len)? {
+        plan = plan.guarded_by(&*handle(op, "txn.guards", *lock)?.held);
+    }
+    for leader in array(op, "txn.leaderships", given.leaderships, given.leaderships_len)? {
+        plan = plan.guarded_by(&*handle(op, "txn.leaderships", *leader)?.held);
     }
     for one in array(op, "txn.then_ops", given.then_ops, given.then_ops_len)? {
         plan = plan.then(operation(op, one, depth)?);

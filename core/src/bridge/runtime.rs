@@ -3,7 +3,8 @@
 //! It starts with the first client and ends after the last client has released everything. It is a current-thread
 //! runtime: request latency is lower (p50 of a get: 107 µs instead of 160 µs with a multi-thread runtime), and a host
 //! that embeds the library expects few threads. An application thread that waits for a result may run the runtime
-//! itself (see `driver`). Our own threads block the host's signals.
+//! itself (see `driver`). Our own threads block the host's signals. So does an application thread while it runs the
+//! runtime or holds one of its locks: a signal handler that blocks or calls `exit` there would stop all renewals.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -15,11 +16,12 @@ use tokio::runtime::{Builder, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::per_process::PerProcess;
-use super::signal_mask::{block_signals, spawn_thread_without_signals};
+use super::signal_mask::{BlockedSignals, spawn_thread_without_signals};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind, Result};
 use crate::mutex::locked;
+use crate::time::Deadline;
 
 mod driver;
 mod stack;
@@ -61,15 +63,9 @@ impl Runtime {
 
     fn start(op: &'static str) -> Result<Self> {
         let failed = |error: std::io::Error| Error::new(ErrorKind::ResourceExhausted, op).with_source(error);
-        let runtime = Builder::new_current_thread()
-            .enable_all()
-            .thread_name("gocore-etcd-io")
-            // Threads of the blocking pool are started by whichever thread runs the runtime.
-            .on_thread_start(|| {
-                block_signals();
-            })
-            .build()
-            .map_err(failed)?;
+        // Threads of the blocking pool inherit the signal mask of the thread that runs the runtime.
+        let runtime =
+            Builder::new_current_thread().enable_all().thread_name("gocore-etcd-io").build().map_err(failed)?;
         let (driver, stop) = (Arc::new(RuntimeDriver::new(runtime)), CancellationToken::new());
         let inner = Arc::new(Inner { driver: driver.clone(), _stop: stop.clone().drop_guard() });
         spawn_thread_without_signals("gocore-etcd", move || {
@@ -108,6 +104,11 @@ impl Runtime {
 
     /// Runs `work` in the background and keeps the runtime running until it ends.
     pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        let _blocked = (!Self::is_this_thread()).then(BlockedSignals::new);
+        self.spawn_with_signals_blocked(work);
+    }
+
+    fn spawn_with_signals_blocked(&self, work: impl Future<Output = ()> + Send + 'static) {
         let runtime = self.clone();
         self.handle().spawn(async move {
             work.await;
@@ -126,6 +127,7 @@ impl Runtime {
         let polled = if driver::is_ending() {
             Poll::Pending
         } else {
+            let _blocked = BlockedSignals::new();
             let _context = self.handle().enter();
             // No waker is needed, because whoever runs the rest polls it at once.
             work.as_mut().poll(&mut Context::from_waker(Waker::noop()))
@@ -147,18 +149,23 @@ impl Runtime {
     }
 
     /// Runs `work` while this thread waits for its result with `wait`, which receives the rest of `timeout`. If no
-    /// other thread is waiting, this thread runs the runtime itself, and the result is there when `wait` is called.
-    /// After the timeout the work continues in the background.
+    /// other thread is waiting, this thread runs the runtime itself for the first milliseconds, and usually the result
+    /// is there when `wait` is called. After the timeout the work continues in the background.
     pub fn wait_for<T>(&self, work: Work, timeout: Duration, wait: impl FnOnce(Duration) -> T) -> T {
-        let waiter = self.0.driver.begin_wait();
-        if waiter.is_driver() {
-            if let Some(work) = waiter.run(work, timeout) {
-                self.spawn(work);
-            }
+        let deadline = Deadline::after(timeout);
+        let blocked = BlockedSignals::new();
+        let mut waiter = self.0.driver.begin_wait();
+        let Some(work) = waiter.run(work, deadline) else {
+            drop(waiter);
+            drop(blocked);
             return wait(Duration::ZERO);
-        }
-        self.spawn(work);
-        wait(timeout)
+        };
+        self.spawn_with_signals_blocked(work);
+        drop(blocked);
+        let result = wait(deadline.remaining().unwrap_or(Duration::MAX));
+        let _blocked = BlockedSignals::new();
+        drop(waiter);
+        result
     }
 }
 

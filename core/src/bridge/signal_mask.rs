@@ -1,4 +1,5 @@
-//! The library's threads. They receive none of the host's signals, only those for their own faults.
+//! The library's threads, and application threads while they run the runtime. They receive none of the host's signals,
+//! only those for their own faults.
 
 use std::mem::MaybeUninit;
 use std::sync::Mutex;
@@ -22,10 +23,9 @@ static THREADS: PerProcess<Mutex<Vec<JoinHandle<()>>>> = PerProcess::new();
 /// The system's error if it cannot create a thread.
 pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     // A new thread inherits the mask.
-    let before = block_signals();
+    let blocked = BlockedSignals::new();
     let thread = thread::Builder::new().name(name.to_owned()).stack_size(STACK_SIZE).spawn(work);
-    // SAFETY: `before` is a valid mask; this changes only the calling thread's mask.
-    unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &before, ptr::null_mut()) };
+    drop(blocked);
     let mut threads = locked(THREADS.get());
     threads.retain(|thread| !thread.is_finished());
     threads.push(thread?);
@@ -49,6 +49,24 @@ pub fn wait_for_threads(limit: Duration, may_end: impl Fn() -> bool) {
             return;
         }
         thread::sleep(CHECK_INTERVAL);
+    }
+}
+
+/// Blocks the host's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered then.
+pub(super) struct BlockedSignals {
+    before: libc::sigset_t,
+}
+
+impl BlockedSignals {
+    pub(super) fn new() -> Self {
+        Self { before: block_signals() }
+    }
+}
+
+impl Drop for BlockedSignals {
+    fn drop(&mut self) {
+        // SAFETY: `before` is a valid mask; this changes only the calling thread's mask.
+        unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &self.before, ptr::null_mut()) };
     }
 }
 

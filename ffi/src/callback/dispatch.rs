@@ -51,9 +51,7 @@ impl Queue {
         }
         state.jobs.push_back(job);
         if state.jobs.len() == 1 {
-            // Cannot fail: the socket is empty, so it has room for one byte.
-            let signalled = (&self.signal).write(&[1]);
-            debug_assert!(signalled.is_ok(), "{signalled:?}");
+            self.set_readable();
         }
         drop(state);
         self.filled.notify_one();
@@ -91,9 +89,14 @@ impl Queue {
             ran += 1;
             if !born.is_current() {
                 // The callback forked, and this is the child: the queue and its descriptor belong to the parent.
-                break;
+                return ran;
             }
             state = self.lock();
+        }
+        if !state.jobs.is_empty() {
+            // A new edge, for loops with edge-triggered epoll.
+            self.clear_readable();
+            self.set_readable();
         }
         ran
     }
@@ -139,11 +142,21 @@ impl Queue {
     fn pop(&self, state: &mut State) -> Option<Job> {
         let job = state.jobs.pop_front()?;
         if state.jobs.is_empty() {
-            // The descriptor must not stay readable. Cannot fail: there was a byte in the socket.
-            let emptied = (&self.readable).read(&mut [0; 8]);
-            debug_assert!(emptied.is_ok(), "{emptied:?}");
+            self.clear_readable();
         }
         Some(job)
+    }
+
+    fn set_readable(&self) {
+        // Cannot fail: the socket is empty, so it has room for one byte.
+        let signalled = (&self.signal).write(&[1]);
+        debug_assert!(signalled.is_ok(), "{signalled:?}");
+    }
+
+    fn clear_readable(&self) {
+        // Cannot fail: there is a byte in the socket.
+        let emptied = (&self.readable).read(&mut [0; 8]);
+        debug_assert!(emptied.is_ok(), "{emptied:?}");
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

@@ -50,6 +50,8 @@ struct State {
     /// Whether [`Events::wake`] was called since the last callback began.
     woken: bool,
     cancelled: bool,
+    /// Whether its events may report a loss.
+    is_urgent: bool,
     /// `user_free` has returned.
     over: bool,
 }
@@ -76,6 +78,7 @@ impl Events {
             scheduled: false,
             woken: false,
             cancelled: false,
+            is_urgent: false,
             over: false,
         };
         let (changed, cancelled, born) = (Condvar::new(), CancelToken::new(), Generation::current());
@@ -85,6 +88,11 @@ impl Events {
     /// Cancelled when the subscription is cancelled or has ended.
     pub(crate) fn cancelled(&self) -> &CancelToken {
         &self.cancelled
+    }
+
+    /// Lets its callbacks run before others that are queued, because they report losses.
+    pub(crate) fn make_urgent(&self) {
+        self.lock().is_urgent = true;
     }
 
     /// Schedules a call of the handler, because there is an event.
@@ -145,10 +153,12 @@ impl Events {
             return;
         }
         state.scheduled = true;
+        let is_urgent = state.is_urgent && !state.cancelled;
         // Unlock first: the thread that this wakes needs the lock at once.
         drop(state);
         let events = self.clone();
-        self.executor.push(Box::new(move || events.run()));
+        let job = Box::new(move || events.run());
+        if is_urgent { self.executor.push_urgent(job) } else { self.executor.push(job) }
     }
 
     /// Runs one callback, or ends the subscription.
@@ -191,7 +201,8 @@ impl Events {
         if after == After::More || state.woken {
             state.scheduled = true;
             let events = self.clone();
-            self.executor.push_next(Box::new(move || events.run()));
+            let job = Box::new(move || events.run());
+            if state.is_urgent { self.executor.push_urgent(job) } else { self.executor.push_next(job) }
         }
     }
 

@@ -30,6 +30,7 @@ pub(crate) fn subscribe(
     let runtime = background.runtime(op)?;
     let pending = Pending::begin(background, op)?;
     let events = Events::new(background.executor.clone(), Loss { callback, user, _pending: pending });
+    events.make_urgent();
     out.give(events.clone().into());
     let cancelled = events.cancelled().clone();
     let work = background.unless_over(op, async move { Ok(loss.await) });

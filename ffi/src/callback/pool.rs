@@ -1,11 +1,14 @@
 //! Threads for callbacks, as many as are busy at once. They do no I/O and never wait for the library's other threads.
 //!
-//! Each job gets an idle thread or a new one, so that a slow callback delays no other. Idle threads end after a while.
+//! Each job gets an idle thread or a new one, so that a slow callback delays no other. Beyond [`MAX_EAGER_THREADS`],
+//! a thread is only added while no callback returns, or for the report of a loss. Idle threads end after a while.
+//!
 //! As long as a callback may still come, one thread stays, so that the callback can run even if the system provides no
 //! more threads.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread::sleep;
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{Generation, PerProcess, failed, spawn_thread_without_signals};
@@ -15,6 +18,16 @@ use super::{CallbackContext, Job, run};
 
 /// How long an idle thread stays: longer than the pauses within a burst of callbacks, short enough not to be noticed.
 const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Up to this many threads are started at once. More would not speed up a burst of callbacks that need the processor or
+/// share a mutex, and each has a stack of 8 MiB.
+const MAX_EAGER_THREADS: usize = 32;
+
+/// If jobs are queued and none has returned for this long, the running ones are taken to be blocked.
+const STALL_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// How often a thread is added from then on, until a job returns.
+const GROWTH_INTERVAL: Duration = Duration::from_millis(5);
 
 static POOL: PerProcess<Pool> = PerProcess::new();
 
@@ -30,6 +43,10 @@ struct State {
     threads: usize,
     idle: usize,
     members: usize,
+    /// How many jobs have returned.
+    returned: u64,
+    /// Whether a thread runs [`Pool::monitor`].
+    is_monitored: bool,
     /// Whether idle threads end as soon as there is no member, because nobody uses the library any more.
     ending: bool,
 }
@@ -83,15 +100,29 @@ impl State {
     fn is_over(&self) -> bool {
         self.ending && self.members == 0
     }
+
+    fn has_backlog(&self) -> bool {
+        self.jobs.len() > self.idle
+    }
 }
 
 pub(super) fn push(job: Job) {
     let pool = POOL.get();
     let mut state = pool.lock();
     state.jobs.push_back(job);
-    if state.jobs.len() > state.idle {
-        // If the system provides no further thread, the job waits for a busy one. This is not logged, because log
-        // records are delivered by these threads too.
+    if state.has_backlog() {
+        pool.grow(&mut state);
+    }
+    drop(state);
+    pool.filled.notify_one();
+}
+
+/// For the report of a loss. It runs before the queued jobs, and does not wait for a busy thread.
+pub(super) fn push_urgent(job: Job) {
+    let pool = POOL.get();
+    let mut state = pool.lock();
+    state.jobs.push_front(job);
+    if state.has_backlog() {
         drop(pool.spawn(&mut state));
     }
     drop(state);
@@ -106,13 +137,40 @@ pub(super) fn push_next(job: Job) {
     state.jobs.push_back(job);
     // The current thread is about to take one job. Another thread is only needed if earlier jobs found none.
     if state.jobs.len() > state.idle + 1 {
-        drop(pool.spawn(&mut state));
+        pool.grow(&mut state);
     }
 }
 
 impl Pool {
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a thread for queued jobs, now or when they make no progress. If the system provides no further thread, they
+    /// wait for a busy one. This is not logged, because log records are delivered by these threads too.
+    fn grow(&'static self, state: &mut State) {
+        if state.threads < MAX_EAGER_THREADS {
+            drop(self.spawn(state));
+        } else if !state.is_monitored {
+            state.is_monitored = spawn_thread_without_signals("gocore-etcd-mon", || self.monitor()).is_ok();
+        }
+    }
+
+    /// Adds threads while no job returns. Ends when no job waits for a thread.
+    fn monitor(&'static self) {
+        let mut state = self.lock();
+        let mut pause = STALL_TIMEOUT;
+        while state.has_backlog() {
+            let returned = state.returned;
+            drop(state);
+            sleep(pause);
+            state = self.lock();
+            pause = if state.returned == returned { GROWTH_INTERVAL } else { STALL_TIMEOUT };
+            if state.returned == returned && state.has_backlog() {
+                drop(self.spawn(&mut state));
+            }
+        }
+        state.is_monitored = false;
     }
 
     fn spawn(&'static self, state: &mut State) -> std::io::Result<()> {
@@ -133,6 +191,7 @@ impl Pool {
                     return;
                 }
                 state = self.lock();
+                state.returned += 1;
                 continue;
             }
             if state.is_over() {

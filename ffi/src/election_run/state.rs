@@ -75,7 +75,7 @@ impl RunState {
             Phase::Running { stopped } => {
                 *stopped = true;
                 let run = self.clone();
-                CallbackExecutor::Threads.push(Box::new(move || run.call_stop(turn)));
+                CallbackExecutor::Threads.push_urgent(Box::new(move || run.call_stop(turn)));
             }
         }
     }

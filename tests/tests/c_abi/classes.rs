@@ -119,6 +119,53 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
     });
 }
 
+/// Calls on const objects, with an Error and without the optional arguments.
+const SHORT_CALLS: &str = r#"
+#include <gocore_etcd.hpp>
+using namespace gocore::etcd;
+std::string unchanged(std::string_view);
+void notify();
+void use(const Client &client, const Lock &lock, const Leadership &leadership, const Lease &lease,
+         const Candidacy &candidacy, const Registration &registration, const ServiceView &view,
+         const ConfigSource &source, const ConfigManager &manager, const CancelToken &token, Error &error)
+{
+    const Kv kv = client.kv();
+    const Leases leases = client.leases();
+    const Milliseconds ttl(5000);
+    kv.get("a", error), kv.list("a", error), kv.put("a", "b", error), kv.remove("a", error), kv.commit(Txn(), error);
+    kv.put_with_prev("a", "b", error), kv.remove_with_prev("a", error);
+    leases.grant(ttl, error), leases.renew(1, error), leases.time_to_live(1, error), leases.revoke(1, error);
+    (void)client.lock("a", error), (void)client.try_lock("a", error), (void)client.lease(ttl, error);
+    (void)client.campaign("a", "me", error), (void)client.try_campaign("a", "me", error), client.leader("a", error);
+    (void)client.register_service({"api", "1", "a:80"}, error), client.discover("api", error), client.services(error);
+    client.config_source("a", error), client.dispatch(error), client.close(error);
+    lock.put("a", "b", error), lock.wait_lost(error), lock.wait_lost(ttl, error), lock.unlock(error);
+    lock.on_lost(notify, error).cancel(), token.cancel();
+    leadership.proclaim("me", error), leadership.leader(error), leadership.resign(error), candidacy.resign(error);
+    lease.wait_lost(error), lease.release(error);
+    registration.update({}, error), registration.pause(error), registration.resume(error), registration.deregister(error);
+    view.wait_synced(error), view.wait_synced(1, error), view.wait_synced(1, ttl, error);
+    source.load(error), source.save("{}", error);
+    manager.read(error), manager.write("{}", error), manager.update(unchanged, error), manager.start_watch(error);
+    manager.stop_watch(error), manager.reset();
+}
+"#;
+
+#[test]
+fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() {
+    if !has_cplusplus() {
+        return;
+    }
+    unless_passed("short_calls", file!(), || {
+        let dir = tempfile::tempdir().expect("a directory");
+        for exceptions in ["-fexceptions", "-fno-exceptions"] {
+            let mut compiler = compiler("g++", "c++17");
+            compiler.args([exceptions, "-fsyntax-only"]);
+            compiles(compiler, dir.path(), "cpp", SHORT_CALLS);
+        }
+    });
+}
+
 #[test]
 fn an_older_standard_than_cplusplus_17_gets_one_error() {
     if !has_cplusplus() {

@@ -137,6 +137,11 @@ async fn the_classes_of_cplusplus_own_move_wait_and_throw() {
 }
 
 #[tokio::test]
+async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
+    holds_in_cplusplus("process.cpp").await;
+}
+
+#[tokio::test]
 async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
     holds_in_cplusplus("lease.cpp").await;
 }

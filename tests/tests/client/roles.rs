@@ -120,3 +120,30 @@ async fn each_role_of_the_page_on_deployment_suffices_and_has_nothing_to_spare()
         }
     }
 }
+
+#[tokio::test]
+async fn a_refused_transaction_blames_no_permitted_key() {
+    use gocore_etcd_core::{Compare, Op, Txn};
+
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let mut auth = server.client().await.auth_client();
+    auth.role_add("shop").await.expect("added");
+    auth.role_grant_permission("shop", Permission::read_write("/orders/").with_prefix()).await.expect("granted");
+    auth.user_add("shop", "secret", None).await.expect("added");
+    auth.user_grant_role("shop", "shop").await.expect("granted");
+    let client = connected(ClientConfig::new([server.endpoint()]).user("shop", "secret")).await;
+    let permitted = || Txn::new().then(Op::put("/orders/1", "paid"));
+    let forbidden = || Op::put("/ledger/1", "10");
+    for txn in [
+        permitted().then(forbidden()),
+        permitted().otherwise(forbidden()),
+        permitted().then(Op::Txn(Txn::new().then(forbidden()))),
+        permitted().when(Compare::absent("/ledger/1")),
+    ] {
+        let error = client.kv().commit(txn).await.expect_err("refused");
+        assert_eq!((error.kind(), error.key()), (ErrorKind::PermissionDenied, None));
+        assert!(error.to_string().contains("one of the keys /orders/1, /ledger/1;"), "{error}");
+    }
+    let error = client.kv().commit(Txn::new().then(forbidden())).await.expect_err("refused");
+    assert_eq!(error.key(), Some("/ledger/1"));
+}

@@ -4,7 +4,8 @@
 //! woken to send the request or to pass on the answer. So if only one thread is waiting, it runs the runtime, including
 //! all other tasks. When it stops, it wakes no other thread, because usually the same thread soon makes the next call.
 //! The driver thread checks every [`CHECK_INTERVAL`] whether a thread runs the runtime. It takes over if there is none,
-//! or when it is woken.
+//! or when it is woken. It ends the turn of an application thread after [`MAX_CHECKS_PER_TURN`] checks, because that
+//! thread blocks its signals meanwhile.
 //!
 //! If several threads wait at once, the driver thread keeps running the runtime. Otherwise each answer would have to
 //! wait until the runtime changes threads.
@@ -26,6 +27,9 @@ use crate::time::Deadline;
 /// stopped, the runtime may stand still for at most two of these intervals.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
+/// A turn lasts about 10 ms. Most requests are answered by then, and need no thread switch.
+const MAX_CHECKS_PER_TURN: u32 = 5;
+
 /// An application thread takes over only after this many waits in a row during which no other thread was waiting. When
 /// several threads make calls, it occasionally happens that only one is waiting.
 const MIN_SOLO_WAITS: u32 = 8;
@@ -38,11 +42,14 @@ pub(super) struct RuntimeDriver {
     changed: Condvar,
     /// Asks the driver thread to stop running the runtime, because an application thread wants to.
     handover_requested: Notify,
+    /// Asks an application thread to stop running the runtime.
+    turn_over: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    driver_thread: DriverThread,
+    /// Whether the driver thread was asked to stop running the runtime, or has stopped and checks periodically.
+    driver_thread_is_away: bool,
     /// Whether an application thread runs the runtime, or is about to.
     has_host_driver: bool,
     /// The number of application threads that wait without running the runtime.
@@ -55,17 +62,6 @@ struct State {
     wake_requested: bool,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum DriverThread {
-    /// It runs the runtime, or is about to.
-    #[default]
-    Running,
-    /// It was asked to stop, or has stopped, and checks periodically.
-    Away,
-    /// It sleeps until it is woken, because an application thread keeps running the runtime.
-    Asleep,
-}
-
 /// Represents an application thread that waits, until this is dropped.
 pub(super) struct Waiter<'a> {
     driver: &'a RuntimeDriver,
@@ -74,7 +70,8 @@ pub(super) struct Waiter<'a> {
 
 impl RuntimeDriver {
     pub(super) fn new(runtime: Runtime) -> Self {
-        Self { runtime, state: Mutex::default(), changed: Condvar::new(), handover_requested: Notify::new() }
+        let (handover_requested, turn_over) = (Notify::new(), Notify::new());
+        Self { runtime, state: Mutex::default(), changed: Condvar::new(), handover_requested, turn_over }
     }
 
     pub(super) fn handle(&self) -> &Handle {
@@ -102,23 +99,21 @@ impl RuntimeDriver {
     /// Returns when no application thread runs the runtime any more, or when the driver thread is needed.
     fn wait_until_needed(&self) {
         let mut state = self.state();
-        let mut seen_turns = None;
+        let (mut seen_turns, mut checks) = (None, 0);
         loop {
             let is_same = seen_turns == Some(state.host_turns);
             if !state.has_host_driver && (is_same || state.wake_requested || state.other_waiters > 0) {
                 break;
             }
             seen_turns = Some(state.host_turns);
-            state = match state.has_host_driver && is_same {
-                true => {
-                    state.driver_thread = DriverThread::Asleep;
-                    self.changed.wait(state).unwrap_or_else(PoisonError::into_inner)
-                }
-                false => self.changed.wait_timeout(state, CHECK_INTERVAL).unwrap_or_else(PoisonError::into_inner).0,
-            };
-            state.driver_thread = DriverThread::Away;
+            checks = if is_same { checks + 1 } else { 0 };
+            if checks == MAX_CHECKS_PER_TURN {
+                // If the turn is just ending by itself, this ends the next one early, which only costs a thread switch.
+                self.turn_over.notify_one();
+            }
+            state = self.changed.wait_timeout(state, CHECK_INTERVAL).unwrap_or_else(PoisonError::into_inner).0;
         }
-        state.driver_thread = DriverThread::Running;
+        state.driver_thread_is_away = false;
         state.wake_requested = false;
     }
 
@@ -127,7 +122,7 @@ impl RuntimeDriver {
         let mut state = self.state();
         let is_only_waiter = !state.has_host_driver && state.other_waiters == 0;
         state.solo_waits = if is_only_waiter { state.solo_waits.saturating_add(1) } else { 0 };
-        let driver_thread_is_away = state.driver_thread != DriverThread::Running;
+        let driver_thread_is_away = state.driver_thread_is_away;
         if is_only_waiter
             && (driver_thread_is_away || state.solo_waits >= MIN_SOLO_WAITS)
             && stack::has_room()
@@ -136,7 +131,7 @@ impl RuntimeDriver {
             state.has_host_driver = true;
             state.host_turns = state.host_turns.wrapping_add(1);
             if !driver_thread_is_away {
-                state.driver_thread = DriverThread::Away;
+                state.driver_thread_is_away = true;
                 self.handover_requested.notify_one();
             }
             return Waiter { driver: self, is_driver: true };
@@ -151,7 +146,7 @@ impl RuntimeDriver {
     /// Wakes the driver thread if no thread runs the runtime, because there is new work.
     pub(super) fn wake_driver_thread(&self) {
         let mut state = self.state();
-        if !state.has_host_driver && state.driver_thread != DriverThread::Running {
+        if !state.has_host_driver && state.driver_thread_is_away {
             state.wake_requested = true;
             self.changed.notify_one();
         }
@@ -168,27 +163,37 @@ pub(super) fn is_ending() -> bool {
 }
 
 impl Waiter<'_> {
-    /// Whether this thread must run the runtime.
-    pub(super) fn is_driver(&self) -> bool {
-        self.is_driver
-    }
-
-    /// Runs the runtime until `work` has ended or the timeout has passed. Then returns the unfinished work.
-    pub(super) fn run(self, mut work: Work, timeout: Duration) -> Option<Work> {
+    /// If it is this thread's turn, runs the runtime until `work` has ended, the deadline has passed or the turn is over.
+    /// Returns the unfinished work. This thread then counts as one that waits without running the runtime.
+    pub(super) fn run(&mut self, mut work: Work, deadline: Deadline) -> Option<Work> {
+        if !self.is_driver {
+            return Some(work);
+        }
         let mut polls = 0;
-        let ended = self.driver.runtime.block_on(async {
+        let has_ended = self.driver.runtime.block_on(async {
             let polling = poll_fn(|cx| {
                 polls += 1;
                 work.as_mut().poll(cx)
             });
-            let ended = Deadline::after(timeout).limit(polling).await;
+            let has_ended = tokio::select! {
+                biased;
+                ended = deadline.limit(polling) => ended.is_ok(),
+                () = self.driver.turn_over.notified() => false,
+            };
             if polls == 1 {
                 // Otherwise a loop of calls that complete at once would never let other tasks run.
                 tokio::task::yield_now().await;
             }
-            ended
+            has_ended
         });
-        ended.is_err().then_some(work)
+        if has_ended {
+            return None;
+        }
+        self.is_driver = false;
+        let mut state = self.driver.state();
+        state.has_host_driver = false;
+        state.other_waiters += 1;
+        Some(work)
     }
 }
 
@@ -200,7 +205,7 @@ impl Drop for Waiter<'_> {
             return;
         }
         state.has_host_driver = false;
-        if state.other_waiters > 0 || state.driver_thread == DriverThread::Asleep {
+        if state.other_waiters > 0 {
             drop(state);
             self.driver.changed.notify_one();
         }

@@ -10,6 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 
+use super::super::signal_mask::block_signals;
 use super::super::{CancelToken, Limit, Operation};
 use super::*;
 use crate::transport::http2::socket::Socket;
@@ -49,7 +50,7 @@ fn the_only_waiting_thread_runs_the_runtime_and_the_driver_thread_takes_over_aft
     become_driver(&runtime);
     let own = thread::current().id();
     // This work starts while this thread runs the runtime, and finishes after the thread has stopped: immediately
-    // after, and after the driver thread has slept for a while.
+    // after, and after its turn was ended.
     for millis in [0, 30] {
         let (done, ended) = channel();
         run(&runtime, async move {
@@ -99,7 +100,7 @@ fn other_waiting_threads_go_on_when_the_one_that_ran_the_runtime_has_finished() 
 }
 
 #[test]
-fn a_thread_that_keeps_running_the_runtime_serves_all_and_the_driver_thread_takes_over_after_it() {
+fn work_of_others_is_done_during_a_long_wait_and_after_it() {
     let runtime = new_runtime();
     become_driver(&runtime);
     let (go, gone) = oneshot::channel::<()>();
@@ -190,6 +191,25 @@ fn no_thread_of_ours_takes_a_signal_of_the_host_whoever_has_started_it() {
             [true, true, true, false]
         );
     }
+}
+
+#[test]
+fn a_waiting_thread_runs_the_runtime_only_briefly_and_with_its_signals_blocked() {
+    let runtime = new_runtime();
+    let (own, before) = (thread::current().id(), mask());
+    become_driver(&runtime);
+    let blocks_sigterm = run(&runtime, async move {
+        let mut blocks_sigterm = true;
+        loop {
+            blocks_sigterm &= mask() & (1 << (libc::SIGTERM - 1)) != 0;
+            if thread::current().id() != own {
+                return blocks_sigterm;
+            }
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    });
+    assert!(blocks_sigterm);
+    assert_eq!(mask(), before);
 }
 
 #[test]

@@ -130,6 +130,30 @@ static void updated()
     CHECK(manager.get() == R"({"host":"b","port":80})");
 }
 
+static std::string sold_out(std::string_view) { throw std::out_of_range("no seat is left"); }
+
+static void an_update_fails_with_its_function()
+{
+    const Directory directory;
+    const auto manager = etcd::ConfigManager::create(settings_of(directory));
+    const auto is_sold_out = [](const etcd::Error &error) {
+        return error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT &&
+               std::string_view(error.what()).find("no seat is left") != std::string_view::npos;
+    };
+    try {
+        manager.update(sold_out);
+        CHECK(false);
+    } catch (const std::out_of_range &) {
+    }
+    etcd::Error error;
+    CHECK(!manager.update(sold_out, error) && is_sold_out(error));
+    Told<etcd::Error> results;
+    manager.update_async(sold_out, 0s, [&](const etcd::Error &result) { results.add(result); });
+    CHECK(is_sold_out(results.nth(0)));
+    const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
+    CHECK(!manager.update(with_nul, error) && manager.get() == R"({"host":"a","port":80})");
+}
+
 static void without_blocking()
 {
     const Directory directory;
@@ -207,6 +231,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     read_and_written();
     updated();
+    an_update_fails_with_its_function();
     without_blocking();
     destroyed_while_it_validates();
     destroyed_before_it_validates(argv);

@@ -212,6 +212,38 @@ static void guarded(etcd::Client &client)
     CHECK(!answer.succeeded && answer.results[0].entries[0].value == "mine");
 }
 
+static void every_guard_must_hold(const etcd::Client &client)
+{
+    for (size_t released = 0; released < 4; ++released) {
+        const etcd::Lock locks[] = {client.lock("txn/from"), client.lock("txn/to")};
+        const etcd::Leadership leaderships[] = {client.campaign("txn/a", "me"), client.campaign("txn/b", "me")};
+        etcd::Txn plan;
+        plan.guarded_by(locks[0]).guarded_by(leaderships[0]).guarded_by(locks[1]).guarded_by(leaderships[1]);
+        plan.then(etcd::Op::put("/txn/transfer", "done"));
+        CHECK(client.kv().commit(plan).succeeded && client.kv().remove("/txn/transfer") == 1);
+        released < 2 ? locks[released].unlock() : leaderships[released - 2].resign();
+        CHECK(thrown_by([&] { client.kv().commit(plan); }) == GOCORE_ETCD_STATUS_LOST);
+        CHECK(!client.kv().get("/txn/transfer"));
+    }
+}
+
+static void a_prefix_may_end_with_a_zero_byte(const etcd::Kv kv)
+{
+    const std::string first("\1\0", 2), second("\2\0", 2);
+    for (const std::string &key : {first + "a", first + "b", first + "c", second + "a"})
+        kv.put("/shards/" + key, "v");
+    Range range = Range::prefix("/shards/");
+    range.key += first;
+    CHECK(kv.list(range).count == 3 && kv.commit(etcd::Txn().then(etcd::Op::get(range))).results[0].entries.size() == 3);
+    // The rest after the first page, without a limit.
+    Range pages = Range::prefix(range.key);
+    pages.limit = 1;
+    pages = *pages.next_page(kv.list(pages));
+    pages.limit = 0;
+    CHECK(kv.list(pages).entries.size() == 2);
+    CHECK(kv.remove(range) == 3 && kv.remove(Range::prefix("/shards/")) == 1);
+}
+
 /// An empty lock guards nothing, so nothing may be written under it.
 static void guarded_by_nothing(etcd::Client &client)
 {
@@ -255,6 +287,8 @@ int main(int, char **argv)
     nested(client.kv());
     removed(client.kv());
     guarded(client);
+    every_guard_must_hold(client);
+    a_prefix_may_end_with_a_zero_byte(client.kv());
     guarded_by_nothing(client);
     refused(client.kv());
     client.close();
