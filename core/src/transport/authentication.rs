@@ -52,7 +52,8 @@ impl Transport {
             async move { transport.authenticate(op, user).await }
         };
         let Inner { router, tasks, .. } = &*self.0;
-        router.shared.tokens.renew(op, seen, deadline, tasks, authenticate).await
+        // Boxed, because this is rare, and the future of every request would have room for it.
+        Box::pin(router.shared.tokens.renew(op, seen, deadline, tasks, authenticate)).await
     }
 
     async fn authenticate(&self, op: &'static str, user: Login) -> Result<Granted> {
