@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime};
 
-use gocore_etcd_core::{Client, Cmp, Compare, Error, ErrorKind, Op, Txn, known_server_problem};
+use gocore_etcd_core::{Client, Cmp, Compare, EndpointStatus, Error, ErrorKind, Op, Txn, known_server_problem};
 use serde::Serialize;
 
 use crate::failure::{self, Failure, Outcome, say};
@@ -17,12 +17,16 @@ const READS: u32 = 5;
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 /// How long the status of a member may take.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often to look whether all addresses of a name have been probed.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The parts of the prefix that programs write to.
 const AREAS: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
 
 #[derive(Debug, Default, Serialize)]
 struct Endpoint {
     endpoint: String,
+    /// In hexadecimal digits.
+    cluster_id: Option<String>,
     version: Option<String>,
     latency_ms: Option<f64>,
     is_leader: Option<bool>,
@@ -67,11 +71,26 @@ async fn fill(report: &mut Report, settings: &Settings) -> Outcome<()> {
     for endpoint in settings.endpoints()? {
         report.endpoints.push(examine(settings, endpoint).await?);
     }
+    compare_clusters(&mut report.endpoints);
     let answering = report.endpoints.iter().find(|endpoint| endpoint.latency_ms.is_some());
     let answering = answering.ok_or_else(|| Failure::new(failure::UNAVAILABLE, "no endpoint answers"))?;
     let client = Client::connect(settings.client_config([answering.endpoint.clone()])?).await?;
     report.denied = denied(&client).await?;
     Ok(())
+}
+
+/// Adds a problem to each endpoint whose cluster does not have the majority.
+fn compare_clusters(endpoints: &mut [Endpoint]) {
+    let ids: Vec<String> = endpoints.iter().filter_map(|endpoint| endpoint.cluster_id.clone()).collect();
+    for Endpoint { cluster_id, problems, .. } in endpoints {
+        let Some(id) = cluster_id else { continue };
+        let mut others: Vec<&str> = ids.iter().filter(|other| *other != id).map(String::as_str).collect();
+        if 2 * others.len() >= ids.len() {
+            others.sort_unstable();
+            others.dedup();
+            problems.push(format!("its cluster id is {id}, but other endpoints report {}", others.join(" and ")));
+        }
+    }
 }
 
 fn show(report: &Report, output: Output) -> Outcome<()> {
@@ -111,6 +130,7 @@ async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
         let latency = (start.elapsed().as_secs_f64() * 1e5).round() / 100.0;
         found.latency_ms = Some(found.latency_ms.map_or(latency, |best: f64| best.min(latency)));
     }
+    examine_addresses(&client, &mut found).await;
     let mut maintenance = client.raw().maintenance_client();
     match tokio::time::timeout(STATUS_TIMEOUT, maintenance.status()).await {
         Ok(Ok(status)) => {
@@ -129,6 +149,25 @@ async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
         found.problems.push("its clock differs, so certificates and dates in the output may be wrong".to_owned());
     }
     Ok(found)
+}
+
+/// Adds the cluster id, and what is wrong with the other addresses of a host name.
+async fn examine_addresses(client: &Client, found: &mut Endpoint) {
+    let is_unknown = |address: &EndpointStatus| address.state != "healthy" && address.failure.is_none();
+    let end = Instant::now() + STATUS_TIMEOUT;
+    while client.status().endpoints.iter().any(is_unknown) && Instant::now() < end {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    let (healthy, failing): (Vec<_>, Vec<_>) =
+        client.status().endpoints.into_iter().partition(|address| address.failure.is_none());
+    found.cluster_id = healthy.iter().find_map(|address| address.cluster_id.clone());
+    let is_v6 = |address: &EndpointStatus| address.ip.as_ref().map(|ip| ip.contains(':'));
+    for address in failing {
+        // etcd often listens on one IP version only, although its name has both, as `localhost` does.
+        if address.cluster_id.is_some() || healthy.iter().any(|other| is_v6(other) == is_v6(&address)) {
+            found.problems.extend(address.failure);
+        }
+    }
 }
 
 /// How far the clock of this machine is ahead, from the date in an HTTP answer. None if the member does not serve HTTP

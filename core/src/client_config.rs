@@ -81,7 +81,9 @@ pub(crate) struct Resolved {
 impl ClientConfig {
     /// A configuration for the cluster members at `endpoints`: `host:port`, `http://host:port` or `https://host:port`,
     /// with an IPv6 address in brackets. Without a scheme, https is used when [`tls`](Self::tls) is set, else http. One
-    /// text may name several, separated by commas or semicolons.
+    /// text may name several, separated by commas or semicolons. A host name stands for all its addresses.
+    ///
+    /// The client uses the cluster that most addresses report, and refuses members of any other.
     pub fn new<E: Into<String>>(endpoints: impl IntoIterator<Item = E>) -> Self {
         Self {
             endpoints: endpoints.into_iter().map(Into::into).collect(),

@@ -29,7 +29,8 @@ impl Holder {
         let lock = client.lock(&name, Duration::ZERO).await.expect("lock");
         let instance = client.register(Descriptor::new("api", &name, "10.0.0.1:1"), Duration::ZERO).await;
         let (instance, mut watch) = (instance.expect("register"), client.kv().watch("/news").expect("watch"));
-        while watch.next().await.expect("an update") != WatchUpdate::Connected(true) {}
+        let connecting = async { while watch.next().await.expect("an update") != WatchUpdate::Connected(true) {} };
+        timeout(2 * SOON, connecting).await.expect("the watch is connected");
         let lease = instance.lease_id();
         Holder { name, client, lock, instance, lease, watch }
     }
