@@ -3600,11 +3600,17 @@ typedef struct gocore_etcd_config_manager_settings {
     int32_t save_defaults;
     /* Must be zero. */
     int32_t reserved_2;
+    /* 1: the defaults count as a type. A value of another kind than its default, such as "80a" for 80, is refused, and
+       writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
+       a number is refused, and a warning names other values of another kind. */
+    int32_t strict;
+    /* Must be zero. */
+    int32_t reserved_3;
 } gocore_etcd_config_manager_settings;
 
 /* Every field of gocore_etcd_config_manager_settings at its default. */
 #define GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT \
-    { sizeof(gocore_etcd_config_manager_settings), NULL, NULL, NULL, NULL, 0, NULL, NULL, 0, 0, NULL, 0, 0 }
+    { sizeof(gocore_etcd_config_manager_settings), NULL, NULL, NULL, NULL, 0, NULL, NULL, 0, 0, NULL, 0, 0, 0, 0 }
 
 /* Decides whether a configuration may be put in force. To refuse one, it returns false and writes the reason to `why`:
  * text that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.

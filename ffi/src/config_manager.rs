@@ -71,6 +71,12 @@ pub struct gocore_etcd_config_manager_settings {
     pub save_defaults: i32,
     /// Must be zero.
     pub reserved_2: i32,
+    /// 1: the defaults count as a type. A value of another kind than its default, such as "80a" for 80, is refused, and
+    /// writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
+    /// a number is refused, and a warning names other values of another kind.
+    pub strict: i32,
+    /// Must be zero.
+    pub reserved_3: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.

@@ -40,6 +40,9 @@ struct ConfigManagerSettings {
     /// too. It runs on the thread that reads or writes the configuration, and for the watch where handlers run, so it
     /// may run on several threads at once.
     std::function<std::string(std::string_view json)> validate;
+    /// Whether the defaults count as a type. Then a value of another kind than its default, such as "80a" for 80, is
+    /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
+    bool strict = false;
 };
 
 namespace detail {
@@ -71,6 +74,7 @@ public:
         plain_.overlays_len = overlays_.size();
         plain_.environment = settings.environment ? 1 : 0;
         plain_.save_defaults = settings.save_defaults ? 0 : -1;
+        plain_.strict = settings.strict ? 1 : 0;
     }
     PlainSettings(const PlainSettings &) = delete;
     PlainSettings &operator=(const PlainSettings &) = delete;

@@ -6,10 +6,13 @@ the text that was written.
 
 from __future__ import annotations
 
+import dataclasses
+from collections.abc import Mapping
 from typing import Any, Final
 
-from ._names import fitted
+from ._names import fitted, fold
 from ._native import Document
+from ._plain import dumped, key_of
 from ._written import Part, Plain, Variable, bare
 
 _WANT_TEXT: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
@@ -50,6 +53,27 @@ def validated(kind: Any, written: Any, options: dict[str, Any]) -> Any:
         if path not in known:
             raise ValueError(problem)
     return model
+
+
+def add_excluded(written: Any, like: Any) -> None:
+    """Add the values of ``like`` that its models do not write (``exclude=True``), unless the document has others."""
+    if isinstance(written, list) and isinstance(like, list | tuple):
+        models = [(dumped(item), item) for item in like if hasattr(type(item), "model_fields")]
+        for item in written if models else ():
+            values = _plain(item)
+            add_excluded(item, next((model for known, model in models if known == values), None))
+    elif isinstance(written, Part) and isinstance(like, Mapping):
+        for key, entry in like.items():
+            add_excluded(written.get(key), entry)
+    elif dataclasses.is_dataclass(like):
+        add_excluded(written, {field.name: getattr(like, field.name, None) for field in dataclasses.fields(like)})
+    elif isinstance(written, Part):
+        for name, info in getattr(type(like), "model_fields", {}).items():
+            key = key_of(name, info)
+            if not info.exclude and not getattr(info, "exclude_if", None):
+                add_excluded(written.get(key), getattr(like, name))
+            elif not {fold(key), fold(name)} & set(map(fold, written)):
+                written[key] = getattr(like, name)
 
 
 def _plain(written: Any) -> Any:

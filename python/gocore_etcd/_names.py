@@ -45,11 +45,35 @@ def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
             name = key if key in fields else names.get(fold(key), key)
             name = key if name in value else name
             entries[name] = fitted(fields.get(name, []), entry, join(path, name))
+        if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
+            _use_aliases(models[0], entries)
     else:
         below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
         for key, entry in joined(value, Shape.of(below), path):
             entries[key] = fitted(below, entry, join(path, key))
     return Part(entries, value.from_dots, value.is_cleared)
+
+
+def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
+    """Move values from the name of their field to its alias.
+
+    A model with an ``__init__`` of its own, such as ``BaseSettings``, and those in it are not read by name.
+    """
+    for name, info in getattr(kind, "model_fields", {}).items():
+        choices = getattr(info.validation_alias, "choices", [info.validation_alias])
+        paths = [getattr(choice, "path", [choice]) for choice in choices]
+        path = next((path for path in paths if all(isinstance(key, str) for key in path)), None)
+        if name not in entries or path is None or [name] in paths or path[0] in kind.model_fields:
+            continue
+        value, above = entries.pop(name), entries
+        for key in path[:-1]:
+            above = above.setdefault(key, Part({}, from_dots=False, is_cleared=False))
+            if not isinstance(above, dict):
+                break
+        else:
+            # A value under one of the aliases takes precedence, as in pydantic.
+            if not any(len(other) == 1 and other[0] in entries for other in paths):
+                above.setdefault(path[-1], value)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

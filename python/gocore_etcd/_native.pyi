@@ -368,6 +368,10 @@ class Document:
     def revision(self) -> int:
         """The store revision at which it was read or saved; 0 if it was neither."""
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What was ignored when it was read, each with its place: a tag such as ``!secret``, or a second document."""
+
     def get(self, path: str, default: Any = None) -> Any:
         """Return the value at a dotted path such as ``server.port``, or the default.
 
@@ -381,6 +385,8 @@ class Document:
         """Return the document as a new tree of dicts."""
 
     def _written(self) -> Any: ...
+    @classmethod
+    def _unpickled(cls, yaml: str, revision: int, warnings: Sequence[str]) -> Self: ...
     def __getitem__(self, path: str, /) -> Any: ...
     def __contains__(self, path: str, /) -> bool: ...
     __hash__: ClassVar[None]  # type: ignore[assignment]

@@ -46,12 +46,48 @@ def plain(value: object, path: str) -> object:
 
 
 def public(value: Any) -> Any:
-    """Return settings without their secrets, such as pydantic's ``SecretStr``."""
+    """Return the part of the defaults that may be saved for all processes.
+
+    That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
+    """
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return _without_secrets(plain(value, ""))
     if hasattr(type(value), "model_dump"):
-        return dumped(value, secrets=False)
+        return dumped(value, secrets=False, exclude=_local(value) or None)
     return _without_secrets(value) if isinstance(value, Mapping) else value
+
+
+def key_of(name: str, info: Any) -> str:
+    """Return the key under which a model writes a field."""
+    key: str = info.serialization_alias or info.alias or name
+    return key
+
+
+def _local(value: Any) -> Any:
+    """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
+    if isinstance(value, list | tuple | set | frozenset):
+        # A list is one value.
+        return any(map(_local, value))
+    if isinstance(value, Mapping):
+        entries = dict(value)
+    elif hasattr(type(value), "model_fields"):
+        entries = dict(iter(value))
+    elif dataclasses.is_dataclass(value):
+        entries = {field.name: getattr(value, field.name, None) for field in dataclasses.fields(value)}
+    else:
+        return False
+    local = {key: below for key, entry in entries.items() if (below := _local(entry))}
+    if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
+        # The model does not remember which source has set a field, and validators may compute others from it.
+        local |= {name: True for name, entry in entries.items() if not _has_class_default(value, name, entry)}
+    return local
+
+
+def _has_class_default(model: Any, name: str, value: object) -> bool:
+    info = type(model).model_fields.get(name)
+    if info is None or name in model.model_fields_set or getattr(info, "default_factory_takes_validated_data", False):
+        return False
+    return bool(value == info.get_default(call_default_factory=True))
 
 
 def _without_secrets(entries: Any) -> Any:
@@ -59,10 +95,12 @@ def _without_secrets(entries: Any) -> Any:
 
 
 def _is_secret(value: Any) -> bool:
-    return hasattr(value, "get_secret_value") or (isinstance(value, list | tuple | set) and any(map(_is_secret, value)))
+    if isinstance(value, list | tuple | set):
+        return any(map(_is_secret, value)) or _local(value)
+    return hasattr(value, "get_secret_value")
 
 
-def dumped(model: Any, *, secrets: bool = True, **options: bool) -> Any:
+def dumped(model: Any, *, secrets: bool = True, **options: Any) -> Any:
     """Convert a pydantic model to values from which it can be read again, so without computed fields."""
     from pydantic_core import to_jsonable_python  # noqa: PLC0415 - installed wherever there are pydantic models
 

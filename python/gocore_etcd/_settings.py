@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._errors import invalid
-from ._model import validated
+from ._model import add_excluded, validated
 from ._native import Document
 from ._plain import dumped
 from ._typed import Annotation
@@ -28,7 +28,9 @@ class Form(Generic[T]):
         self.defaults = Document(defaults)
         self.is_typed = not isinstance(defaults, Mapping)
         self._kind = type(defaults) if self.is_typed else Mapping
-        self._read: Callable[[dict[str, Any]], Any] = _reader(defaults)
+        self._read = _reader(defaults)
+        self.like: T = defaults
+        """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         if problem := self._problem_of_defaults():
             raise invalid(op, "defaults", problem)
 
@@ -44,9 +46,12 @@ class Form(Generic[T]):
                 return f"{min(unread)}: it is read by another alias than it is written"
         return ""
 
-    def settings(self, document: Document) -> T:
+    def settings(self, document: Document, like: T | None = None) -> T:
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
-        settings: T = self._read(document._written())  # noqa: SLF001 - for this package
+        written = document._written()  # noqa: SLF001 - for this package
+        if self.is_typed:
+            add_excluded(written, self.like if like is None else like)
+        settings: T = self._read(written)
         return settings
 
     def check(self, argument: str, settings: object) -> None:

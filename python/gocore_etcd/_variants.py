@@ -13,6 +13,8 @@ import typing
 from collections.abc import Iterator, Mapping
 from typing import Any, Literal, TypeAlias, Union
 
+from ._plain import key_of
+
 Variant: TypeAlias = tuple[list[str], str, list[str]]
 """The path of a variant in the document, the key by which others differ, and its values for this variant."""
 
@@ -59,7 +61,7 @@ def _fields(settings: Any) -> Iterator[tuple[str, Any, Any]]:
                 yield field.name, hints[field.name], getattr(settings, field.name)
     elif hasattr(kind, "model_fields"):
         for name, info in kind.model_fields.items():
-            yield info.serialization_alias or info.alias or name, info.annotation, getattr(settings, name)
+            yield key_of(name, info), info.annotation, getattr(settings, name)
 
 
 def _plain(choice: Any) -> Any:

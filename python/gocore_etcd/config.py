@@ -64,6 +64,7 @@ class Manager(ManagerBase[T]):
         source: stores the base in this source instead of the file, for example ``client.config_source("billing")``.
         overlays: sources that are merged on top of the base, the last one on top of all others. They are never written.
         overrides: values that take precedence over all others, such as command-line options. They are never written.
+            A warning names those for which there is no field.
         environment: whether environment variables are used, for example ``BILLING_SERVER_PORT`` for the field
             ``server.port`` of ``billing``. They can set only fields that the defaults contain. An empty variable counts
             as unset. Lists and dicts are written in YAML: ``[a, b]``.
@@ -71,7 +72,11 @@ class Manager(ManagerBase[T]):
             if Kubernetes has a service with the name of the configuration, for which it sets variables such as
             ``BILLING_PORT``.
         save_defaults: whether the defaults are saved if nothing is stored yet. Secrets in them, such as pydantic's
-            ``SecretStr``, are never saved then.
+            ``SecretStr``, are never saved then, nor are values that pydantic-settings was given or has read from the
+            environment, ``.env`` or ``secrets_dir``.
+        strict: whether a dict of defaults counts as a type. Then a value of another kind than its default, such as
+            ``port: 80a``, is refused instead of logged, and :meth:`write` and :meth:`update` keep stored values that
+            the defaults have no field for.
         validate: called with new settings. It refuses them by raising an exception, whose text is the reason. It must
             return quickly.
 
@@ -130,7 +135,7 @@ class Manager(ManagerBase[T]):
 
         >>> from tempfile import TemporaryDirectory
         >>> with TemporaryDirectory() as directory:
-        ...     settings = Manager("billing", {"port": 8080, "hosts": []}, path=directory)
+        ...     settings = Manager("billing", {"port": 8080, "hosts": []}, path=directory, strict=True)
         ...     settings.update(lambda newest: newest["hosts"].append("db1"))
         {'hosts': ['db1'], 'port': 8080}
 

@@ -62,6 +62,7 @@ pub(crate) struct SetupArgument<'py> {
     environment: bool,
     environment_prefix: Option<String>,
     is_typed: bool,
+    strict: bool,
     /// None if the defaults are not saved.
     saved_defaults: Option<Bound<'py, Document>>,
     variants: Vec<(Vec<String>, String, Vec<String>)>,
@@ -79,6 +80,7 @@ impl SetupArgument<'_> {
             environment: self.environment,
             environment_prefix: self.environment_prefix,
             is_typed: self.is_typed,
+            strict: self.strict,
             saved_defaults: match self.saved_defaults {
                 Some(defaults) => SavedDefaults::Only(defaults.get().0.clone()),
                 None => SavedDefaults::None,

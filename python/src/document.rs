@@ -9,8 +9,10 @@ use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyKeyError;
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
+use pyo3::types::{PyDict, PyTuple, PyType};
 use serde::de::DeserializeOwned;
+
+use crate::error::raise;
 
 /// Returns the document as a new tree of dicts.
 pub(crate) fn dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
@@ -37,6 +39,12 @@ impl Document {
     #[getter]
     fn revision(&self) -> i64 {
         self.0.revision()
+    }
+
+    /// What was ignored when the document was read, each with its place: a tag such as ``!secret``, or a second document.
+    #[getter]
+    fn warnings<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
+        PyTuple::new(py, self.0.warnings())
     }
 
     /// Return the value at a dotted path such as ``server.port``, or the default.
@@ -85,7 +93,18 @@ impl Document {
 
     fn __reduce__(slf: &Bound<'_, Self>) -> PyResult<Py<PyAny>> {
         let (py, document) = (slf.py(), slf.get());
-        (slf.get_type(), (document.nested(py)?, document.revision())).into_py_any(py)
+        let (yaml, warnings) = (document.0.to_yaml(), document.0.warnings());
+        if warnings.is_empty() && yaml == CoreDocument::new(document.0.nested().clone()).to_yaml() {
+            return (slf.get_type(), (document.nested(py)?, document.revision())).into_py_any(py);
+        }
+        (slf.get_type().getattr("_unpickled")?, (yaml, document.revision(), warnings)).into_py_any(py)
+    }
+
+    /// Restores a document that knows how its values were written. Stored pickles contain this name.
+    #[classmethod]
+    fn _unpickled(class: &Bound<'_, PyType>, yaml: &str, revision: i64, warnings: Vec<String>) -> PyResult<Self> {
+        let document = CoreDocument::from_yaml(yaml).map_err(|error| raise(class.py(), &error))?;
+        Ok(Self(document.with_revision(revision).with_warnings(warnings)))
     }
 }
 

@@ -11,12 +11,16 @@ use tempfile::TempPath;
 use tokio::process::Command;
 use tokio::sync::oneshot;
 
-use super::{file, load_or_empty};
+use super::{file, load};
 use crate::failure::{self, Failure, Outcome, say};
 use crate::signals::{Signals, ended_by};
 
 pub(super) async fn run(source: &EtcdSource, name: &str) -> Outcome<()> {
-    let stored = load_or_empty(source).await?;
+    let stored = match load(source).await {
+        // With revision 0, `save_if` saves only if nothing is stored.
+        Err(failure) if failure.code == failure::NOT_FOUND => Document::default(),
+        loaded => loaded?,
+    };
     let before = if stored.nested().is_empty() { String::new() } else { stored.to_yaml() };
     let file = write(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
     let mut signals = Signals::receive()?;
@@ -47,13 +51,15 @@ fn write(yaml: &str) -> io::Result<TempPath> {
 async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Option<Document>> {
     loop {
         open_editor(path, signals).await?;
-        let text = fs::read_to_string(path)
-            .map_err(|error| Failure::new(failure::OTHER, format!("the edited file: {error}")))?;
-        if text == before {
+        let text = fs::read(path).map_err(|error| Failure::new(failure::OTHER, format!("the edited file: {error}")))?;
+        if text == before.as_bytes() {
             return Ok(None);
         }
         let error = match file::parse(&text) {
-            Ok(document) => return Ok(Some(document)),
+            Ok(document) => {
+                document.warnings().iter().for_each(|warning| say(&format!("warning: {warning}")));
+                return Ok(Some(document));
+            }
             Err(failure) => failure,
         };
         if !io::stdin().is_terminal() {

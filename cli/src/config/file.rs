@@ -1,37 +1,41 @@
 //! The YAML files of `gocore-etcd config`.
 
-use std::fs::{self, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::path::Path;
 
 use gocore_etcd_core::Document;
 
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, Failure, Outcome, say};
 use crate::output::print;
 
-/// Reads a YAML file.
+/// More than the reader of YAML accepts, also in UTF-16.
+const MAX_BYTES: u64 = 33 << 20;
+
+/// Reads a YAML file, and prints its warnings.
 pub(super) fn read(file: &str) -> Outcome<Document> {
-    let mut yaml = String::new();
+    let mut yaml = Vec::new();
     let read = if file == "-" {
-        io::stdin().read_to_string(&mut yaml).map(drop)
+        io::stdin().take(MAX_BYTES).read_to_end(&mut yaml)
     } else {
-        fs::read_to_string(file).map(|text| yaml = text)
+        File::open(file).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut yaml))
     };
     read.map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => Failure::new(failure::NOT_FOUND, format!("{file}: does not exist")),
-        io::ErrorKind::InvalidData => Failure::new(failure::MALFORMED, format!("{file}: is not UTF-8")),
         _ => Failure::new(failure::OTHER, format!("{file}: {error}")),
     })?;
-    parse(&yaml).map_err(|failure| Failure::new(failure.code, format!("{file}: {}", failure.why)))
+    let document = parse(&yaml).map_err(|failure| Failure::new(failure.code, format!("{file}: {}", failure.why)))?;
+    document.warnings().iter().for_each(|warning| say(&format!("warning: {file}: {warning}")));
+    Ok(document)
 }
 
 /// Reads a document that replaces the stored one. Nothing at all is refused: it is what a failed command or an emptied file
 /// leaves, and would delete every value.
-pub(super) fn parse(yaml: &str) -> Outcome<Document> {
-    let document = Document::from_yaml(yaml)?;
-    // An empty document contains no text, so each `#` begins a comment.
-    let is_map = || yaml.lines().any(|line| line.split('#').next().is_some_and(|line| line.contains('{')));
-    if document.nested().is_empty() && !is_map() {
+pub(super) fn parse(yaml: &[u8]) -> Outcome<Document> {
+    let document = Document::from_yaml_bytes(yaml)?;
+    // An empty document contains no text, so each `#` begins a comment. In UTF-16, these characters have the same bytes.
+    let mut code = yaml.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b'#').next());
+    if document.nested().is_empty() && (!code.any(|line| line.contains(&b'{')) || !document.warnings().is_empty()) {
         return Err(Failure::new(failure::MALFORMED, "no content; write {} for an empty configuration"));
     }
     Ok(document)

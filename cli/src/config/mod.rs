@@ -2,20 +2,18 @@
 
 mod edit;
 mod file;
+mod list;
 mod value;
 
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use gocore_etcd_core::config::Value;
-use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource};
+use gocore_etcd_core::config::engine::{Editor, Nested, Replaced, Written};
+use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
 use crate::failure::{self, Failure, Outcome, say};
 use crate::output::{Output, json_text, text};
-
-/// How often `set` tries again when somebody else saves at the same time.
-const TRIES: u32 = 10;
 
 /// Read, change and follow configurations
 #[derive(Args)]
@@ -23,10 +21,16 @@ const TRIES: u32 = 10;
 pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
+    /// Accept a name with a / inside. Its values also belong to the configuration that the part before the / names.
+    #[arg(long, global = true)]
+    allow_nested_name: bool,
 }
 
 #[derive(Subcommand)]
 enum Command {
+    /// List all configurations
+    #[command(after_help = "Example: gocore-etcd config list")]
+    List,
     /// Print a configuration, or one of its values
     #[command(after_help = "Example: gocore-etcd config get billing server.port")]
     Get {
@@ -40,7 +44,7 @@ enum Command {
     Set {
         /// The name of the configuration
         name: String,
-        /// The path of the value
+        /// The path of the value; servers.0.port is in the first item of a list
         path: String,
         /// The value, as it stands in a YAML file
         #[arg(allow_hyphen_values = true)]
@@ -48,6 +52,26 @@ enum Command {
         /// Store the value as text, also if it looks like a number, a boolean or a list
         #[arg(long)]
         text: bool,
+    },
+    /// Remove one value
+    #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
+    Unset {
+        /// The name of the configuration
+        name: String,
+        /// The path of the value
+        path: String,
+    },
+    /// Delete a configuration
+    #[command(after_help = "Example: gocore-etcd config delete billing")]
+    Delete {
+        /// The name of the configuration
+        name: String,
+        /// Also delete nested configurations, such as NAME/eu
+        #[arg(long, conflicts_with = "keep_nested")]
+        recursive: bool,
+        /// Keep nested configurations
+        #[arg(long)]
+        keep_nested: bool,
     },
     /// Edit a configuration with $VISUAL or $EDITOR, and save it if nobody else did meanwhile. Comments are not kept.
     #[command(after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
@@ -88,63 +112,92 @@ enum Command {
 }
 
 pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> Outcome<ExitCode> {
+    let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
+    let open = |name: &str| client.config_source_with(name, options);
     match arguments.command {
-        Command::Get { name, path } => get(&client.config_source(&name)?, &name, path, output).await?,
-        Command::Set { name, path, value, text } => {
-            let value = if text { value.into() } else { value::parse(&value) };
-            set(&client.config_source(&name)?, &path, &value).await?;
+        Command::List => list::run(client, output).await?,
+        Command::Get { name, path } => get(&open(&name)?, &name, path, output).await?,
+        Command::Set { name, path, value, text } => set(&open(&name)?, &name, &path, &value, text).await?,
+        Command::Unset { name, path } => Editor(&open(&name)?).unset(&path).await?,
+        Command::Delete { name, recursive, keep_nested } => {
+            let nested = match (recursive, keep_nested) {
+                (true, _) => Nested::Delete,
+                (_, true) => Nested::Keep,
+                _ => Nested::Refuse,
+            };
+            delete(&open(&name)?, &name, nested).await?;
         }
-        Command::Edit { name } => edit::run(&client.config_source(&name)?, &name).await?,
-        Command::Diff { name, file } => return diff(&client.config_source(&name)?, &name, &file).await,
-        Command::Export { name, file } => file::write(&client.config_source(&name)?.load().await?, &file)?,
+        Command::Edit { name } => edit::run(&open(&name)?, &name).await?,
+        Command::Diff { name, file } => return diff(&open(&name)?, &name, &file).await,
+        Command::Export { name, file } => file::write(&load(&open(&name)?).await?, &file)?,
         Command::Import { name, file } => {
-            let source = client.config_source(&name)?;
-            let revision = source.save(&file::read(&file)?).await?;
+            let revision = open(&name)?.save(&file::read(&file)?).await?;
             say(&format!("{name} was saved at revision {revision}"));
         }
-        Command::Watch { name } => watch(&client.config_source(&name)?, output).await?,
+        Command::Watch { name } => watch(&open(&name)?, output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
 
+/// Loads the document, and prints its warnings.
+async fn load(source: &EtcdSource) -> Outcome<Document> {
+    source.load().await.map(warned).map_err(|error| match error.kind() {
+        ErrorKind::Malformed => {
+            Failure::new(failure::MALFORMED, format!("{error}; `config set` or `unset` repairs it"))
+        }
+        _ => error.into(),
+    })
+}
+
+fn warned(document: Document) -> Document {
+    document.warnings().iter().for_each(|warning| say(&format!("warning: {warning}")));
+    document
+}
+
 async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Output) -> Outcome<()> {
-    let document = source.load().await?;
+    let document = load(source).await?;
     let Some(path) = path else {
         return if output.json { json_text(&document.to_json()) } else { text(&document.to_yaml()) };
     };
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
-    let value = document.get(&path).ok_or_else(not_found)?;
-    if output.json { json_text(&value::to_json(value)) } else { text(&(value::shown(value) + "\n")) }
+    let value = document.written().find(&path).ok_or_else(not_found)?;
+    if output.json { json_text(&value::to_json(&value.value())) } else { text(&(value::shown(&value) + "\n")) }
 }
 
-async fn set(source: &EtcdSource, path: &str, value: &Value) -> Outcome<()> {
-    let mut tried = 0;
-    loop {
-        let stored = load_or_empty(source).await?;
-        let mut root = stored.nested().clone();
-        value::set(&mut root, path, value)?;
-        tried += 1;
-        match source.save_if(&Document::new(root), stored.revision()).await {
-            Err(error) if error.kind() == ErrorKind::Conflict && tried < TRIES => {}
-            result => return result.map(drop).map_err(Failure::from),
+async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> Outcome<()> {
+    let value = if is_string { value::string(given) } else { value::parse(given) };
+    match Editor(source).set(path, &value).await? {
+        Replaced::NoConfiguration => say(&format!("{name} did not exist and was created")),
+        Replaced::Value(before) if !is_string => match (before.kind(), value.kind()) {
+            // A program that expects a string gets a number or a boolean as it was typed.
+            ("null", _) | ("a string", "a number" | "a boolean") => {}
+            (before, now) if before != now => say(&format!("warning: {path} was {before} and is now {now}")),
+            _ => {}
+        },
+        Replaced::Value(_) | Replaced::NoValue => {}
+    }
+    Ok(())
+}
+
+async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> {
+    let revision = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
+        ErrorKind::InvalidArgument if nested == Nested::Refuse => {
+            Failure::new(failure::USAGE, format!("{error}; nothing was deleted: give --recursive or --keep-nested"))
         }
-    }
-}
-
-/// The stored document, or an empty one with revision 0, which means "only if nothing is stored" to `save_if`.
-async fn load_or_empty(source: &EtcdSource) -> Outcome<Document> {
-    match source.load().await {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Document::default()),
-        result => Ok(result?),
-    }
+        _ => error.into(),
+    })?;
+    say(&format!("{name} was deleted at revision {revision}"));
+    Ok(())
 }
 
 async fn diff(source: &EtcdSource, name: &str, file: &str) -> Outcome<ExitCode> {
     let new = file::read(file)?.to_yaml();
-    let stored = load_or_empty(source).await?.to_yaml();
-    let diff = similar::TextDiff::from_lines(&stored, &new);
+    let stored = warned(Editor(source).load_readable().await?);
+    let (old, has_warnings) = (stored.to_yaml(), !stored.warnings().is_empty());
+    let diff = similar::TextDiff::from_lines(&old, &new);
     text(&diff.unified_diff().header(&format!("{name} in etcd"), file).to_string())?;
-    Ok(ExitCode::from(u8::from(stored != new)))
+    // `import` would also remove the tags and malformed values that the warnings name.
+    Ok(ExitCode::from(u8::from(old != new || has_warnings)))
 }
 
 async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
@@ -160,7 +213,7 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
                 continue;
             }
         };
-        let flat = change.document.as_ref().map(Document::flat);
+        let values = change.document.as_ref().map(Document::written);
         if output.json {
             let document = change.document.as_ref().and_then(|it| serde_json::from_str(&it.to_json()).ok());
             let document: Option<serde_json::Value> = document;
@@ -168,12 +221,14 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
             output.event(&value, |_| String::new())?;
             continue;
         }
-        if flat.is_none() {
+        if values.is_none() {
             output.event(&(), |()| format!("{}  nothing is stored", change.revision))?;
         }
         for path in &change.changed {
-            let value = flat.as_ref().and_then(|flat| flat.get(path));
-            let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::shown(value)));
+            // A map with values is in the place of a value that was removed.
+            let is_leaf = |value: &Written| !matches!(value, Written::Map(map) if !map.entries.is_empty());
+            let value = values.as_ref().and_then(|values| values.find(path)).filter(is_leaf);
+            let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::shown(&value)));
             output.event(&(), |()| format!("{}  {path} {value}", change.revision))?;
         }
     }

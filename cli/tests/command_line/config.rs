@@ -116,3 +116,80 @@ async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
     assert_eq!(fs::read_to_string(kept(&malformed)).unwrap(), "other: 3\nport: [\n");
     fs::remove_file(kept(&malformed)).unwrap();
 }
+
+#[tokio::test]
+async fn values_stay_as_they_were_written_in_every_command() {
+    let shell = Shell::open().await.set("VISUAL", "").set("EDITOR", "sed -i s/80/81/");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    let yaml = "country: NO\nport: 80\nversion: 1.10\nzips: [01234]\n";
+    let utf16 = format!("\u{feff}{yaml}---\nother: 1\n").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    fs::write(&file, utf16).unwrap();
+    let import = shell.run(&["config", "import", "app", &file]).await;
+    assert!(import.code == 0 && import.err.contains("line 5, column 1: a second document"), "{import:?}");
+    done(&shell.run(&["config", "diff", "app", &file]).await);
+    done(&shell.run(&["config", "edit", "app"]).await);
+    done(&shell.run(&["config", "set", "app", "zips.1", "00501"]).await);
+    let changed = yaml.replace("80", "81").replace("01234", "01234, 00501");
+    assert_eq!(shell.run(&["config", "export", "app", "-"]).await.out, changed);
+    assert_eq!(shell.run(&["config", "get", "app", "version"]).await.out, "1.10\n");
+    assert_eq!(shell.run(&["config", "get", "app", "zips.0"]).await.out, "01234\n");
+    fs::write(&file, changed.replace("1.10", "1.1")).unwrap();
+    let diff = shell.run(&["config", "diff", "app", &file]).await;
+    assert!(diff.code == 1 && diff.out.contains("\n-version: 1.10\n+version: 1.1\n"), "{diff:?}");
+}
+
+#[tokio::test]
+async fn set_and_unset_change_one_value_and_destroy_nothing() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    assert!(run(&["set", "app", "servers", "[{port: 80}, {port: 80}]"]).await.err.contains("was created"));
+    for (path, value) in [("a", "[a, b"), ("b.c", "{"), ("b.d", "1"), ("tagged", "!secret db")] {
+        shell.client.kv().put(shell.client.key(["config", "app", path]), value).await.unwrap();
+    }
+    assert_eq!(run(&["set", "app", "servers.0.port", "81"]).await.err, "");
+    for (path, code) in [("servers.port", 64), ("servers.3", 64), ("b.d.e", 64), ("a.0", 65), ("b", 65)] {
+        assert_eq!(run(&["set", "app", path, "1"]).await.code, code, "{path}");
+    }
+    done(&run(&["set", "app", "a", "#alerts"]).await);
+    assert!(run(&["get", "app"]).await.err.contains("b.c"), "the other malformed value is still there");
+    done(&run(&["unset", "app", "b.c"]).await);
+    done(&run(&["unset", "app", "servers.1"]).await);
+    assert_eq!(run(&["unset", "app", "servers.1"]).await.code, 66);
+    let get = run(&["get", "app", "--json"]).await;
+    assert_eq!(get.out.trim(), r##"{"a":"#alerts","b":{"d":1},"servers":[{"port":81}],"tagged":"db"}"##);
+    assert!(get.err.contains("tagged: line 1"), "{get:?}");
+}
+
+#[tokio::test]
+async fn forty_values_that_are_set_at_once_are_all_stored() {
+    let shell = Shell::open().await;
+    let set = |number| shell.command(&["config", "set", "app", &format!("v{number}"), "1"]).spawn().unwrap();
+    for running in (0..40).map(set).collect::<Vec<_>>() {
+        let output = running.wait_with_output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+    assert_eq!(shell.run(&["config", "get", "app"]).await.out.lines().count(), 40);
+}
+
+#[tokio::test]
+async fn delete_takes_a_nested_configuration_only_if_asked_to() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    for name in ["app", "app/eu", "apple"] {
+        done(&run(&["set", name, "port", "1", "--allow-nested-name"]).await);
+    }
+    let names = async || {
+        let list: Vec<serde_json::Value> = serde_json::from_str(&run(&["list", "--json"]).await.out).unwrap();
+        list.iter().map(|it| format!("{} {}", it["name"].as_str().unwrap(), it["values"])).collect::<Vec<_>>()
+    };
+    let refused = run(&["delete", "app"]).await;
+    assert!(refused.code == 64 && refused.err.contains("eu/port"), "{refused:?}");
+    assert_eq!(names().await, ["app 2", "apple 1"]);
+    done(&run(&["delete", "app", "--keep-nested"]).await);
+    assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\n");
+    done(&run(&["delete", "app", "--recursive"]).await);
+    assert_eq!(names().await, ["apple 1"]);
+    done(&run(&["delete", "apple"]).await);
+    assert_eq!(run(&["delete", "apple"]).await.code, 66);
+}

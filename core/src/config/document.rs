@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::flatten::flat;
+use super::flatten::{Leaves, flat, flatten};
 use super::letter_case::lower;
 use super::value::{Map, Value};
 use super::written::{Written, WrittenMap};
@@ -17,7 +17,8 @@ const OP: &str = "config.document";
 
 /// A configuration document: a tree of values with text keys, and the revision at which it was read.
 ///
-/// Documents are equal if their values and revisions are.
+/// A document that was read from YAML or from a source also knows how its values were written, and is saved like that:
+/// `1.10` stays `1.10`. Documents are equal if their values and revisions are.
 #[derive(Clone, Debug, Default)]
 pub struct Document {
     root: Map,
@@ -26,6 +27,7 @@ pub struct Document {
     written: Option<Arc<WrittenMap>>,
     /// For how long there may have been a newer document when this one was read from a cache. None for any other.
     age: Option<Duration>,
+    warnings: Vec<String>,
 }
 
 impl PartialEq for Document {
@@ -97,16 +99,20 @@ impl Document {
     /// `Malformed`, with line and column. The message never contains a value, which may be a secret.
     pub fn from_yaml(yaml: &str) -> Result<Self> {
         let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_detail(why);
-        match yaml::read(yaml).map_err(|error| malformed(error.to_string()))?.value {
-            Written::Map(root) => Ok(Self::from_written(root)),
-            Written::Scalar { value: Value::Null, .. } => Ok(Self::default()),
-            _ => Err(malformed("the YAML text must be a map".to_owned())),
-        }
+        let parsed = yaml::read(yaml).map_err(|error| malformed(error.to_string()))?;
+        Self::from_parsed(parsed).ok_or_else(|| malformed("the YAML text must be a map".to_owned()))
     }
 
-    /// Writes the nested document as YAML, for people, as a new configuration file has it.
+    /// Writes the nested document as YAML, for people, as a new configuration file has it. Numbers, booleans and nulls
+    /// are written as they were read.
     pub fn to_yaml(&self) -> String {
-        yaml::write_document(&self.root)
+        yaml::spell_document(&self.written())
+    }
+
+    /// What was ignored when the document was read, each with its place: a tag such as `!secret`, or a second document
+    /// after `---`. They never contain a value.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// The value at a dotted path such as `server.port`, without regard to case. The value may be a whole map.
@@ -136,8 +142,31 @@ impl Document {
     }
 
     /// Creates a document that also knows how its values were written.
-    pub(super) fn from_written(written: WrittenMap) -> Self {
-        Self { root: written.values(), revision: 0, written: Some(Arc::new(written)), age: None }
+    #[doc(hidden)]
+    pub fn from_written(written: WrittenMap) -> Self {
+        Self { root: written.values(), written: Some(Arc::new(written)), ..Self::default() }
+    }
+
+    /// None if the text is neither a map nor empty.
+    pub(super) fn from_parsed(parsed: yaml::Parsed) -> Option<Self> {
+        let document = match parsed.value {
+            Written::Map(root) => Self::from_written(root),
+            Written::Scalar { value: Value::Null, .. } => Self::default(),
+            _ => return None,
+        };
+        Some(document.with_warnings(parsed.warnings.iter().map(ToString::to_string).collect()))
+    }
+
+    /// Sets what [`Document::warnings`] returns.
+    #[doc(hidden)]
+    pub fn with_warnings(mut self, warnings: Vec<String>) -> Self {
+        self.warnings = warnings;
+        self
+    }
+
+    /// The leaves as they are stored in etcd.
+    pub(super) fn leaves(&self, op: &'static str) -> Result<Leaves> {
+        flatten(op, &self.root, self.written.as_deref())
     }
 
     pub(super) fn with_age(mut self, age: Option<Duration>) -> Self {

@@ -30,6 +30,13 @@ pub(super) struct Wish {
     is_new: bool,
 }
 
+impl Wish {
+    /// The path, if the value is removed.
+    pub(super) fn removed(&self) -> Option<&[String]> {
+        self.change.value.is_none().then_some(&self.change.path)
+    }
+}
+
 impl Edit {
     /// The changes of the document that is stored now, in its spelling.
     ///

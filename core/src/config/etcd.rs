@@ -26,6 +26,7 @@ use crate::range::Range;
 use crate::time::{BootTime, Deadline};
 
 mod config_watch;
+mod edits;
 mod known;
 mod leaves;
 mod name;
@@ -34,6 +35,7 @@ mod save;
 mod tracker;
 
 pub use self::config_watch::ConfigWatch;
+pub use self::edits::{Editor, Nested, Replaced};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;
@@ -153,7 +155,7 @@ impl EtcdSource {
         // A manager must learn that this is not etcd's answer, and must not wait to save its defaults.
         let is_cached_for_manager = age.is_some() && self.known.is_managed;
         let document = document.or_else(|| is_cached_for_manager.then(Document::default));
-        let not_found = || Error::new(ErrorKind::NotFound, OP).with_key(&*self.prefix).with_detail("nothing is stored");
+        let not_found = || self.error(ErrorKind::NotFound, OP, "nothing is stored");
         document.map(|document| document.with_age(age)).ok_or_else(not_found)
     }
 
@@ -183,6 +185,10 @@ impl EtcdSource {
     async fn is_stored(&self, op: &'static str) -> Result<bool> {
         let first = self.kv(op).list(Range::prefix(&*self.prefix).limit(1).keys_only()).await?;
         Ok(!first.kvs.is_empty())
+    }
+
+    fn error(&self, kind: ErrorKind, op: &'static str, detail: impl Into<String>) -> Error {
+        Error::new(kind, op).with_key(&*self.prefix).with_detail(detail)
     }
 
     fn kv(&self, op: &'static str) -> KvClient {

@@ -25,9 +25,7 @@ use tokio::task::{JoinError, JoinHandle};
 use super::document::Document;
 use super::edit::Edit;
 use super::source::{Source, SourceWatch, name_or_default};
-use super::value::Value;
-use super::written::Written;
-use super::yaml::{self, Parsed, YamlError};
+use super::yaml;
 use crate::error::{Error, ErrorKind, Result};
 use crate::mutex::locked;
 
@@ -61,7 +59,7 @@ struct Place {
     /// The path as text, for errors and logs.
     shown: String,
     /// What was last found to be ignored in the file.
-    warnings: Mutex<Vec<YamlError>>,
+    warnings: Mutex<Vec<String>>,
 }
 
 impl FileSource {
@@ -123,18 +121,18 @@ impl Source for FileSource {
     }
 
     fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
-        let root = document.nested().clone();
-        self.blocking(SAVE, move |place| place.save(&root)).map_ok(|_| 0).boxed()
+        let document = document.clone();
+        self.blocking(SAVE, move |place| place.save(&document)).map_ok(|_| 0).boxed()
     }
 
     fn save_if<'a>(&'a self, document: &'a Document, revision: i64) -> BoxFuture<'a, Result<i64>> {
-        let root = document.nested().clone();
+        let document = document.clone();
         self.blocking(SAVE, move |place| {
             if revision != 0 {
                 let error = place.error(SAVE, ErrorKind::Unsupported);
                 return Err(error.with_detail("a file has no revisions"));
             }
-            place.create(&root).map(|_| 0)
+            place.create(&document).map(|_| 0)
         })
         .boxed()
     }
@@ -211,27 +209,35 @@ impl Place {
     }
 
     /// Logs what is ignored in the file. Not again while that stays the same, because a watch reads the file often.
-    fn warn(&self, parsed: Parsed) -> Written {
+    fn warn(&self, warnings: &[String]) {
         let mut known = locked(&self.warnings);
-        if *known != parsed.warnings {
-            parsed.warnings.iter().for_each(|warning| tracing::warn!(file = self.shown, "{warning}"));
-            *known = parsed.warnings;
+        if *known != warnings {
+            warnings.iter().for_each(|warning| tracing::warn!(file = self.shown, "{warning}"));
+            *known = warnings.to_vec();
         }
-        parsed.value
     }
 
     fn parse(&self, bytes: &[u8]) -> Result<Document> {
-        let parsed = text::decode(bytes).and_then(|text| text.parse());
-        match parsed.map(|parsed| self.warn(parsed)) {
-            Ok(Written::Map(root)) => Ok(Document::from_written(root)),
-            Ok(Written::Scalar { value: Value::Null, .. }) => Ok(Document::default()),
-            Ok(_) => {
-                let error = self.error(LOAD, ErrorKind::Malformed);
-                Err(error.with_detail("line 1: the file must hold names with values, such as `port: 8080`"))
-            }
-            Err(error) => Err(self.error(LOAD, ErrorKind::Malformed).with_detail(error.to_string())),
-        }
+        let document = parse(bytes).map_err(|why| self.error(LOAD, ErrorKind::Malformed).with_detail(why))?;
+        self.warn(document.warnings());
+        Ok(document)
     }
+}
+
+impl Document {
+    /// Reads the content of a YAML file as [`FileSource`] does: in UTF-8 or UTF-16, with any line endings.
+    ///
+    /// # Errors
+    /// `Malformed`, with line and column. The message never contains a value, which may be a secret.
+    pub fn from_yaml_bytes(bytes: &[u8]) -> Result<Self> {
+        parse(bytes).map_err(|why| Error::new(ErrorKind::Malformed, "config.document").with_detail(why))
+    }
+}
+
+fn parse(bytes: &[u8]) -> Result<Document, String> {
+    let parsed = text::decode(bytes).and_then(|text| text.parse()).map_err(|error| error.to_string())?;
+    Document::from_parsed(parsed)
+        .ok_or_else(|| "line 1: the file must hold names with values, such as `port: 8080`".to_owned())
 }
 
 #[cfg(test)]

@@ -3,7 +3,8 @@
 //!
 //! # Layout
 //! A file uses only files that are listed above it.
-//! - `merge`: merges documents; `environment`: reads values from environment variables
+//! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares values with
+//!   their defaults
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from them
 //! - `setup`, `shared_state`: the settings, and all that the following files share
 //! - `storage`: loads the sources, and saves
@@ -17,6 +18,7 @@ mod changes;
 mod engine;
 mod enums;
 mod environment;
+mod kinds;
 mod layers;
 mod merge;
 mod problems;
@@ -124,7 +126,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     }
 
     /// Sets values that take precedence over all others, for example those of command-line options. They are never
-    /// written.
+    /// written. A warning names those for which there is no field.
     pub fn overrides(self, overrides: Document) -> Self {
         self.set_up(|setup| setup.overrides = overrides)
     }
@@ -147,6 +149,15 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Sets whether the defaults are saved if nothing is stored yet. Default: true.
     pub fn save_defaults(self, save: bool) -> Self {
         self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
+    }
+
+    /// Sets whether the defaults count as a type, if `T` is a generic map such as `serde_json::Value`. Default: false.
+    ///
+    /// Then a value of another kind than its default, such as `port: 80a`, is refused instead of logged, and
+    /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. Any
+    /// other `T` is a type already, and this has no effect.
+    pub fn strict(self, strict: bool) -> Self {
+        self.set_up(|setup| setup.strict = strict)
     }
 
     /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is
@@ -303,7 +314,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         let begin = || {
             let defaults = Document::from_serialize(&*self.defaults)?;
             let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.written()).clone());
-            let setup = Setup { defaults, is_typed: true, variants, untagged, ..self.setup.clone() };
+            let is_typed = !typed_value::is_generic_map::<T>();
+            let setup = Setup { defaults, is_typed, variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
             Ok(Arc::new(TypedEngine::new(engine, self.validator.clone())))
         };

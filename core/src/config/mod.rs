@@ -39,6 +39,7 @@ mod flatten;
 mod json;
 mod letter_case;
 mod manager;
+mod path;
 mod ser;
 mod source;
 mod value;
@@ -52,10 +53,11 @@ pub use manager::{Manager, changed};
 pub use source::{ConfigChange, Source, SourceWatch};
 pub use value::{Map, Value};
 
-/// The manager without Rust types. The C and Python libraries use it.
+/// What the C and Python libraries and the command line use: above all, the manager without Rust types.
 #[doc(hidden)]
 pub mod engine {
     pub use super::edit::Edit;
+    pub use super::etcd::{Editor, Nested, Replaced};
     pub use super::manager::{Candidate, Change, Changes, Engine, Given, SavedDefaults, Setup, Watch};
     pub use super::written::{Variant, Written, WrittenMap};
     pub use crate::watch::Staleness;

@@ -4,6 +4,7 @@
 //! scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that enum.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 
 use super::change::Change;
 use super::letter_case::fold;
@@ -78,7 +79,7 @@ impl Written {
     }
 
     /// The value by the rules of yaml.v2.
-    pub(crate) fn value(&self) -> Value {
+    pub fn value(&self) -> Value {
         match self {
             Self::Scalar { value, .. } => value.clone(),
             Self::List(items) => Value::List(items.iter().map(Self::value).collect()),
@@ -88,12 +89,61 @@ impl Written {
         }
     }
 
+    /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
+    /// program that knows only the value 668 does not replace `01234`.
+    pub(crate) fn keep_texts_of(&mut self, before: &Self) {
+        match (self, before) {
+            (Self::Scalar { value, text: text @ None }, Self::Scalar { value: old, text: kept }) if value == old => {
+                text.clone_from(kept);
+            }
+            (Self::Map(map), Self::Map(before)) => map.keep_texts_of(before),
+            (Self::List(items), Self::List(before)) => {
+                // If items were inserted or removed, those after the first difference are matched from the end.
+                let start = match items.len() == before.len() {
+                    true => items.len(),
+                    false => items.iter().zip(before).take_while(|(new, old)| new.value() == old.value()).count(),
+                };
+                let (first, rest) = items.split_at_mut(start);
+                let pairs = first.iter_mut().zip(before).chain(rest.iter_mut().rev().zip(before[start..].iter().rev()));
+                pairs.for_each(|(item, before)| item.keep_texts_of(before));
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether `stored` has the same values, and the same text for each scalar that has one here.
+    pub(crate) fn is_stored_as(&self, stored: &Self) -> bool {
+        match (self, stored) {
+            (Self::Scalar { value, text }, Self::Scalar { value: found, text: found_text }) => {
+                value == found && (text.is_none() || text == found_text)
+            }
+            (Self::List(items), Self::List(found)) => {
+                items.len() == found.len() && items.iter().zip(found).all(|(item, found)| item.is_stored_as(found))
+            }
+            (Self::Map(map), Self::Map(found)) if !map.is_cleared => map.is_stored_as(found),
+            _ => self.value() == stored.value(),
+        }
+    }
+
+    /// What kind of value this is, for messages.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Scalar { value: Value::Bool(_), .. } => "a boolean",
+            Self::Scalar { value: Value::Int(_) | Value::Uint(_) | Value::Float(_), .. } => "a number",
+            Self::Scalar { value: Value::Text(_), .. } | Self::Variable { .. } => "a string",
+            Self::List(_) => "a list",
+            Self::Map(map) if !map.is_cleared => "a map",
+            Self::Scalar { .. } | Self::Map(_) => "null",
+        }
+    }
+
     fn expect_text_of(&mut self, default: &Value) {
         match (self, default) {
             (Self::Map(map), Value::Map(defaults)) => map.expect_texts_of(defaults),
-            (Self::List(items), Value::List(defaults)) if defaults.iter().all(|item| item.as_str().is_some()) => {
-                let text = defaults.first();
-                items.iter_mut().zip(text.into_iter().cycle()).for_each(|(item, text)| item.expect_text_of(text));
+            (Self::List(items), Value::List(defaults)) => {
+                if let Some(default) = typical_item(defaults) {
+                    items.iter_mut().for_each(|item| item.expect_text_of(&default));
+                }
             }
             (Self::Scalar { value, text }, Value::Text(_)) if !value.is_null() => {
                 *value = text.take().map_or_else(|| std::mem::take(value), Value::Text);
@@ -107,6 +157,31 @@ impl WrittenMap {
     /// The values by the rules of yaml.v2.
     pub(crate) fn values(&self) -> Map {
         self.entries.iter().map(|(key, value)| (key.clone(), value.value())).collect()
+    }
+
+    /// See [`Written::keep_texts_of`].
+    pub(crate) fn keep_texts_of(&mut self, before: &Self) {
+        for (key, value) in &mut self.entries {
+            if let Some(before) = before.entries.get(key) {
+                value.keep_texts_of(before);
+            }
+        }
+    }
+
+    /// See [`Written::is_stored_as`].
+    pub(crate) fn is_stored_as(&self, stored: &Self) -> bool {
+        self.entries.keys().eq(stored.entries.keys())
+            && self.entries.values().zip(stored.entries.values()).all(|(value, found)| value.is_stored_as(found))
+    }
+
+    /// The value that exactly these keys lead to.
+    pub(crate) fn at(&self, keys: &[&String]) -> Option<&Written> {
+        let (key, rest) = keys.split_first()?;
+        match self.entries.get(*key)? {
+            value if rest.is_empty() => Some(value),
+            Written::Map(below) => below.at(rest),
+            _ => None,
+        }
     }
 
     /// Whether the map in `upper` is another variant, so that the entries of this one do not apply to it.
@@ -178,7 +253,11 @@ impl WrittenMap {
     fn set(&mut self, path: &[String], value: Option<&Value>) {
         let Some((key, rest)) = path.split_first() else { return };
         match (self.entries.get_mut(key), value) {
-            (_, Some(value)) if rest.is_empty() => drop(self.entries.insert(key.clone(), value.into())),
+            (before, Some(value)) if rest.is_empty() => {
+                let mut value = Written::from(value);
+                before.inspect(|before| value.keep_texts_of(before));
+                self.entries.insert(key.clone(), value);
+            }
             (_, None) if rest.is_empty() => drop(self.entries.remove(key)),
             (Some(Written::Map(below)), value) => below.set(rest, value),
             (_, None) => {}
@@ -197,6 +276,27 @@ impl WrittenMap {
                 value.expect_text_of(default);
             }
         }
+    }
+}
+
+/// What the items of a list of defaults have in common, as a default for any item. None if they differ in kind.
+pub(crate) fn typical_item(defaults: &[Value]) -> Option<Value> {
+    let (first, rest) = defaults.split_first()?;
+    rest.iter().try_fold(first.clone(), common)
+}
+
+fn common(one: Value, other: &Value) -> Option<Value> {
+    match (one, other) {
+        (Value::Map(mut one), Value::Map(other)) => {
+            for (key, other) in other {
+                let both = one.remove(key).map_or(Some(other.clone()), |one| common(one, other));
+                one.insert(key.clone(), both.unwrap_or_default());
+            }
+            Some(one.into())
+        }
+        (Value::List(one), Value::List(other)) => Some([&one[..], other].concat().into()),
+        (one, other) if discriminant(&one) == discriminant(other) => Some(one),
+        (one, other) => one.as_f64().and(other.as_f64()).map(Value::Float),
     }
 }
 

@@ -10,6 +10,7 @@ mod layout;
 mod read;
 mod resolve;
 mod separators;
+mod spelling;
 mod text;
 mod warnings;
 mod write;
@@ -18,8 +19,11 @@ mod write;
 pub(crate) use decode::parse;
 pub(crate) use decode::{Parsed, read};
 pub(crate) use edit::edit_document;
+#[cfg(test)]
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
+pub(crate) use spelling::{respell, spell_document, spell_leaf};
+#[cfg(test)]
 pub(crate) use write::write_leaf;
 
 use std::fmt;

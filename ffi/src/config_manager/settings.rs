@@ -30,6 +30,7 @@ pub(super) fn read(
     };
     must_be_zero(op, "settings.reserved", given.reserved)?;
     must_be_zero(op, "settings.reserved_2", given.reserved_2)?;
+    must_be_zero(op, "settings.reserved_3", given.reserved_3)?;
     let as_source = |source: &Arc<SourceShared>| Arc::from(source.source()) as Arc<dyn Source>;
     let setup = Setup {
         name: text("settings.name", given.name)?.to_owned(),
@@ -42,6 +43,7 @@ pub(super) fn read(
         environment_prefix: optional_text(op, "settings.environment_prefix", given.environment_prefix)?
             .map(str::to_owned),
         is_typed: false,
+        strict: flag(op, "settings.strict", given.strict)?,
         saved_defaults: match given.save_defaults {
             0 => SavedDefaults::All,
             -1 => SavedDefaults::None,

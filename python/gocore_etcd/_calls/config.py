@@ -66,6 +66,7 @@ class _Setup:
     environment: bool
     environment_prefix: str | None
     is_typed: bool
+    strict: bool
     saved_defaults: Document | None
     """None if the defaults are not saved."""
     variants: list[Variant]
@@ -95,6 +96,7 @@ class ManagerBase(Generic[T]):
         environment: bool = False,
         environment_prefix: str | None = None,
         save_defaults: bool = True,
+        strict: bool = False,
         validate: Callable[[T], object] | None = None,
     ) -> None:
         if validate is not None and (not callable(validate) or is_async(validate)):
@@ -105,7 +107,7 @@ class ManagerBase(Generic[T]):
         self._sources = [source, *overlays]
         self._name = text(_OP, "name", name)
         self._validate = validate
-        self._form = Form(_OP, defaults)
+        self._form, self._defaults = Form(_OP, defaults), defaults
         setup = _Setup(
             name=name,
             path=os.fspath(path or ""),
@@ -116,6 +118,7 @@ class ManagerBase(Generic[T]):
             environment=environment,
             environment_prefix=environment_prefix and text(_OP, "environment_prefix", environment_prefix),
             is_typed=self._form.is_typed,
+            strict=strict,
             saved_defaults=Document(public(defaults)) if save_defaults else None,
             variants=variants(defaults),
         )
@@ -178,6 +181,7 @@ class ManagerBase(Generic[T]):
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
+        self._form.like = self._defaults
         self._restore()
 
     def __repr__(self) -> str:
@@ -234,7 +238,8 @@ class ManagerBase(Generic[T]):
         candidate = yield Call(op, lambda: _native.config_write(native, left(), written, given, is_strict), same)
         # If another layer overrides a written value, the settings to be stored differ from those to be in force: check
         # both.
-        yield from self._deciding(candidate, left, None if written == candidate.document else written)
+        yield from self._deciding(candidate, left, None if written == candidate.document else written, settings)
+        self._form.like = settings
 
     def _starting(self, timeout: Timeout) -> Steps[None]:
         problem = None
@@ -272,12 +277,13 @@ class ManagerBase(Generic[T]):
         candidate: _native.ConfigCandidate,
         left: Remaining = UNLIMITED,
         written: Document | None = None,
+        like: T | None = None,
     ) -> Steps[None]:
         """Put the candidate in force, or refuse it and raise the reason."""
         try:
             if written is not None:
-                self._judge(written)
-            judged = self._judge(candidate.document)
+                self._judge(written, like)
+            judged = self._judge(candidate.document, like)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
@@ -296,8 +302,8 @@ class ManagerBase(Generic[T]):
             # Its traceback refers to this frame, see `_call.result`.
             del cause
 
-    def _judge(self, document: Document) -> InForce[T]:
-        settings = self._form.settings(document)
+    def _judge(self, document: Document, like: T | None) -> InForce[T]:
+        settings = self._form.settings(document, like)
         if self._validate is not None and decision(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
         return InForce(Document(settings), settings)
@@ -309,7 +315,7 @@ class ManagerBase(Generic[T]):
     def _restore(self) -> None:
         """Undo changes that the program has made to the settings object in force."""
         in_force = self._in_force()
-        in_force.settings = self._form.settings(in_force.document)
+        in_force.settings = self._form.settings(in_force.document, in_force.settings)
 
     def _subscribe(
         self,

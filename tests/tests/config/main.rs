@@ -3,6 +3,7 @@
 mod conflicts;
 mod faults;
 mod limits;
+mod routes;
 mod saving;
 mod story;
 mod together;

@@ -9,3 +9,4 @@ mod files;
 mod manager;
 mod place;
 mod story;
+mod untyped;

@@ -9,7 +9,7 @@ use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
 use crate::config::written::Written;
 use crate::config::yaml::{self, YamlError};
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorKind, Result, printable};
 use crate::key_value::{KeyValue, Snapshot};
 
 /// The stored values by key, without the configuration's prefix. Keys are bytes, because operators may write any key.
@@ -34,7 +34,7 @@ impl Leaf {
         let utf8 = std::str::from_utf8(text).map_err(|error| not_utf8(text, error.valid_up_to()));
         let parsed = utf8.clone().and_then(yaml::read);
         let name = match (utf8, &parsed) {
-            (Ok(utf8), Ok(parsed)) => name::read(&lower(&String::from_utf8_lossy(key)), utf8, &parsed.value),
+            (Ok(utf8), Ok(parsed)) => name::read(&path_of(key), utf8, &parsed.value),
             _ => None,
         };
         let (value, warnings) = match parsed {
@@ -88,17 +88,40 @@ impl Stored {
         if self.leaves.is_empty() {
             return Ok(None);
         }
-        let mut flat = BTreeMap::new();
-        for (key, leaf) in &*self.leaves {
-            // An empty key marks an empty document; its value has no meaning.
-            if !key.is_empty() {
-                let value = leaf.value.clone().map_err(|error| malformed(op, prefix, key, &error))?;
-                flat.insert(lower(&String::from_utf8_lossy(key)), (leaf.name.clone(), value));
+        match self.malformed().next() {
+            Some((key, error)) => Err(malformed(op, prefix, key, error)),
+            None => Ok(Some(self.readable(prefix))),
+        }
+    }
+
+    /// The values that are not valid YAML.
+    pub(super) fn malformed(&self) -> impl Iterator<Item = (&Vec<u8>, &YamlError)> {
+        self.values().filter_map(|(key, leaf)| Some((key, leaf.value.as_ref().err()?)))
+    }
+
+    /// The document without the values that are not valid YAML. Its warnings name them.
+    pub(super) fn readable(&self, prefix: &str) -> Document {
+        let (mut flat, mut warnings) = (BTreeMap::new(), Vec::new());
+        for (key, leaf) in self.values() {
+            let problems = leaf.warnings.iter().chain(leaf.value.as_ref().err());
+            warnings.extend(problems.map(|problem| format!("{prefix}{}: {problem}", printable(key))));
+            if let Ok(value) = &leaf.value {
+                flat.insert(path_of(key), (leaf.name.clone(), value.clone()));
             }
         }
         let root = unflatten(flat.into_iter().map(|(path, (name, value))| (path, name, value)));
-        Ok(Some(Document::from_written(root).with_revision(self.revision)))
+        Document::from_written(root).with_revision(self.revision).with_warnings(warnings)
     }
+
+    /// An empty key marks an empty document; its value has no meaning.
+    fn values(&self) -> impl Iterator<Item = (&Vec<u8>, &Leaf)> {
+        self.leaves.iter().filter(|(key, _)| !key.is_empty())
+    }
+}
+
+/// The lower-case dotted path that a key stands for.
+pub(super) fn path_of(key: &[u8]) -> String {
+    lower(&String::from_utf8_lossy(key))
 }
 
 pub(super) fn without_prefix<'a>(prefix: &str, key: &'a [u8]) -> Option<&'a [u8]> {

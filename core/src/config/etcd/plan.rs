@@ -1,12 +1,12 @@
 //! Builds the transaction that replaces the stored document in one revision.
 //!
-//! Every transaction puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
+//! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
 use super::leaves::{Leaf, Leaves, Stored};
 use super::name;
 use crate::config::flatten;
-use crate::config::yaml::write_leaf;
+use crate::config::yaml::spell_leaf;
 use crate::keyspace::prefix_end;
 use crate::range::Range;
 use crate::txn::{Cmp, Compare, Op, Txn};
@@ -68,6 +68,11 @@ impl SavePlan {
     /// Deletions are noticed only among the first [`MAX_COMPARED`] values. If more are stored, the transaction puts the
     /// whole document, so that it is complete even if some values were deleted.
     pub(super) fn replacing(prefix: &str, known: &Stored, document: &flatten::Leaves) -> Self {
+        Self::storing(prefix, known, leaves(document, &known.leaves))
+    }
+
+    /// As [`SavePlan::replacing`], for exactly these keys and texts. Without any, the configuration is deleted.
+    pub(super) fn storing(prefix: &str, known: &Stored, mut leaves: Leaves) -> Self {
         let full = |key: &[u8]| [prefix.as_bytes(), key].concat();
         // Holds if no key was put since. etcd evaluates a range without keys as one key with mod revision 0.
         let no_put = Compare::mod_revision(prefix, Cmp::Less, known.revision.saturating_add(1));
@@ -79,9 +84,15 @@ impl SavePlan {
             txn = Txn::new();
         }
 
-        let is_removed = |key: &&Vec<u8>| !std::str::from_utf8(key).is_ok_and(|path| document.contains_key(path));
-        let mut ops: Vec<Op> = known.leaves.keys().filter(is_removed).map(|key| Op::delete(full(key))).collect();
-        let mut leaves = leaves(document, &known.leaves);
+        let removed = known.leaves.keys().filter(|key| !leaves.contains_key(*key));
+        let mut ops: Vec<Op> = match leaves.is_empty() {
+            true => vec![Op::Delete(Range::prefix(prefix))],
+            false => removed.map(|key| Op::delete(full(key))).collect(),
+        };
+        for (key, leaf) in &mut leaves {
+            let unchanged = known.leaves.get(key).filter(|known| known.text == leaf.text);
+            leaf.mod_revision = unchanged.map_or(PUT, |known| known.mod_revision);
+        }
         let puts = leaves.values().filter(|leaf| leaf.mod_revision == PUT).count();
         if known.leaves.len() > MAX_COMPARED || ops.len() + puts > MAX_CHANGES {
             leaves.values_mut().for_each(|leaf| leaf.mod_revision = PUT);
@@ -96,18 +107,20 @@ impl SavePlan {
 }
 
 /// The leaves of a document. Those that are equal in `known` keep their text and revision.
-fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
+pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
     let leaf = |(path, leaf): (&String, &flatten::Leaf)| {
-        let is_unchanged = |known: &&Leaf| {
-            known.name == leaf.name && known.value.as_ref().is_ok_and(|known| known.value() == leaf.value)
-        };
-        let written = || {
-            let text = write_leaf(&leaf.value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
-            Leaf::new(path.as_bytes(), text.as_bytes(), PUT)
-        };
         let key = path.clone().into_bytes();
-        let unchanged = known.get(&key).filter(is_unchanged).cloned();
-        (key, unchanged.unwrap_or_else(written))
+        let before = known.get(&key).and_then(|known| Some((known, known.value.as_ref().ok()?)));
+        let mut value = leaf.value.clone();
+        if let Some((known, before)) = before {
+            if known.name == leaf.name && value.is_stored_as(before) {
+                return (key, known.clone());
+            }
+            value.keep_texts_of(before);
+        }
+        let text = spell_leaf(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
+        let leaf = Leaf::new(&key, text.as_bytes(), PUT);
+        (key, leaf)
     };
     document.iter().map(leaf).collect()
 }

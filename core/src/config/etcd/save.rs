@@ -4,7 +4,6 @@ use super::leaves::Stored;
 use super::plan::SavePlan;
 use super::{EtcdSource, read};
 use crate::config::document::Document;
-use crate::config::flatten::flatten;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
 use crate::time::BootTime;
@@ -32,7 +31,7 @@ impl EtcdSource {
     /// If the future is dropped, the document is saved completely or not at all.
     pub async fn save(&self, document: &Document) -> Result<i64> {
         let kv = self.kv(OP);
-        let flat = flatten(OP, document.nested())?;
+        let flat = document.leaves(OP)?;
         let mut known = self.known.get();
         let mut may_read = true;
         loop {
@@ -73,7 +72,7 @@ impl EtcdSource {
             return Err(Error::invalid(OP, "revision", "must not be negative"));
         }
         let kv = self.kv(OP);
-        let flat = flatten(OP, document.nested())?;
+        let flat = document.leaves(OP)?;
         let conflict = |why: &str| Error::new(ErrorKind::Conflict, OP).with_key(&*self.prefix).with_detail(why);
         let known = match self.known.get().filter(|known| known.revision == revision) {
             Some(known) => known,
@@ -90,7 +89,7 @@ impl EtcdSource {
     }
 
     /// Returns the revision, or `None` if a condition of the plan did not hold.
-    async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<i64>> {
+    pub(super) async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<i64>> {
         let requested_at = BootTime::now();
         let result = kv.commit(plan.txn, CallKind::Write).await?;
         if !result.succeeded {

@@ -5,6 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use tempfile::TempDir;
 
 use super::*;
+use crate::config::Value;
 use crate::config::change::difference;
 
 struct Situation {
@@ -98,7 +99,7 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
 /// Saves `level: debug` while somebody else does something to the file.
 fn save_during(situation: &Situation, other: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    situation.source.0.update(|stored| {
+    situation.source.0.update(None, |stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
             other(situation.file());
@@ -137,7 +138,8 @@ fn what_somebody_else_saves_during_a_save_stays() {
 async fn what_is_ignored_in_a_file_is_known_with_its_line() {
     let situation = with("port: 1\npassword: !Pa55word\n---\nport: 2\n");
     assert_eq!(situation.source.load().await.unwrap(), document("port: 1\npassword: ''"));
-    let lines = || situation.source.0.warnings.lock().unwrap().iter().map(|warning| warning.line).collect::<Vec<_>>();
+    let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
+    let lines = || situation.source.0.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
     assert_eq!(lines(), [2, 3]);
     fs::write(situation.file(), "port: 1\n").unwrap();
     situation.source.load().await.unwrap();

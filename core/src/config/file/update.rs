@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use super::save::NewFile;
 use super::{Place, SAVE, text};
-use crate::config::change::{self, Change, difference};
+use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::config::flatten::check;
 use crate::config::value::Map;
+use crate::config::written::WrittenMap;
 use crate::config::yaml;
 use crate::error::{Error, ErrorKind, Result};
 
@@ -20,16 +21,19 @@ const MAX_TRIES: usize = 100;
 const BEING_WRITTEN: Duration = Duration::from_secs(1);
 
 impl Place {
-    /// Makes `root` the document of the file. Replaces a file that cannot be read.
-    pub(super) fn save(&self, root: &Map) -> Result<Document> {
+    /// Makes this the document of the file. Replaces a file that cannot be read.
+    pub(super) fn save(&self, document: &Document) -> Result<Document> {
+        let root = document.nested();
         check(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
-        self.update(|stored| Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root)))
+        self.update(Some(&document.written()), |stored| {
+            Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root))
+        })
     }
 
     /// Saves a document if there is no file.
-    pub(super) fn create(&self, root: &Map) -> Result<Document> {
-        check(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
-        let content = yaml::write_document(root);
+    pub(super) fn create(&self, document: &Document) -> Result<Document> {
+        check(SAVE, document.nested()).map_err(|error| error.with_key(&self.shown))?;
+        let content = document.to_yaml();
         let new = NewFile::write(&self.file, content.as_bytes()).map_err(|error| self.unsaved(error))?;
         match new.create() {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -45,30 +49,39 @@ impl Place {
         if had_values && self.existing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
             std::thread::sleep(BEING_WRITTEN);
         }
-        self.update(|stored| edit.changes(stored?))
+        self.update(None, |stored| edit.changes(stored?))
     }
 
-    /// `changes` gets the stored document; None if there is none.
-    pub(super) fn update(&self, changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>) -> Result<Document> {
+    /// `changes` gets the stored document; None if there is none. `whole` is their result, if the caller knows how its
+    /// scalars are written.
+    pub(super) fn update(
+        &self,
+        whole: Option<&WrittenMap>,
+        changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>,
+    ) -> Result<Document> {
         for _ in 0..MAX_TRIES {
             let bytes = self.existing(self.read())?;
             let written = bytes.as_deref().filter(|bytes| !bytes.is_empty());
             let stored = written.map(|bytes| self.parse(bytes)).transpose();
             let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
-            let changes = changes(root.clone())?;
+            let changes = changes(root)?;
+            let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::written).unwrap_or_default();
+            let mut wanted = whole.unwrap_or(&before).clone();
+            match whole {
+                Some(_) => wanted.keep_texts_of(&before),
+                None => wanted.apply(&changes),
+            }
             if let Ok(Some(stored)) = &stored
-                && changes.is_empty()
+                && wanted.is_stored_as(&before)
             {
                 return Ok(stored.clone());
             }
-            let edited = written.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes));
+            let edited = written.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
             let content = edited.unwrap_or_else(|| {
                 if written.is_some() {
                     tracing::warn!(file = self.shown, "the file was written anew, without its comments");
                 }
-                let mut root = root.ok().flatten().cloned().unwrap_or_default();
-                change::apply(&mut root, &changes);
-                yaml::write_document(&root).into_bytes()
+                yaml::spell_document(&wanted).into_bytes()
             });
             let new = NewFile::write(&self.file, &content).map_err(|error| self.unsaved(error))?;
             if self.existing(self.read_now())? != bytes {

@@ -6,7 +6,7 @@ use crate::error::ErrorKind;
 
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {
-    let leaf = |(path, leaf): (&String, &Leaf)| (path.clone(), leaf.name.clone(), Written::from(&leaf.value));
+    let leaf = |(path, leaf): (&String, &Leaf)| (path.clone(), leaf.name.clone(), leaf.value.clone());
     unflatten(leaves.iter().map(leaf)).values()
 }
 
@@ -27,7 +27,7 @@ fn any_names() -> impl Strategy<Value = Map> {
 proptest! {
     #[test]
     fn a_document_comes_back_from_its_leaves_or_is_refused(root in prop_oneof![any_document(), any_names()]) {
-        if let Ok(leaves) = flatten("test", &root) {
+        if let Ok(leaves) = flatten("test", &root, None) {
             prop_assert_eq!(read(&leaves), root);
         }
     }
@@ -41,7 +41,7 @@ proptest! {
         prop_assert_eq!(flat(&root), leaves.clone());
         let has_empty_key = leaves.keys().any(|path| path.split('.').any(str::is_empty));
         if !has_empty_key {
-            let saved = flatten("test", &root).unwrap();
+            let saved = flatten("test", &root, None).unwrap();
             prop_assert_eq!(read(&saved), root);
         }
     }
@@ -52,7 +52,7 @@ fn map<const N: usize>(entries: [(&str, Value); N]) -> Map {
 }
 
 fn refused(root: Map) -> String {
-    let error = flatten("config.save", &root).unwrap_err();
+    let error = flatten("config.save", &root, None).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::InvalidArgument);
     error.to_string()
 }
@@ -71,9 +71,9 @@ fn leaves_lie_under_lower_case_dotted_paths() {
         ("Server", map([("Port", 80.into()), ("TLS", Map::new().into())]).into()),
         ("hosts", vec![Value::from(map([("Name", "a".into())]))].into()),
     ]);
-    let leaves = flatten("test", &root).unwrap();
+    let leaves = flatten("test", &root, None).unwrap();
     assert_eq!(leaves.keys().collect::<Vec<_>>(), ["hosts", "server.port", "server.tls"]);
-    assert_eq!(leaves["hosts"], Leaf { value: root["hosts"].clone(), name: None });
+    assert_eq!(leaves["hosts"], Leaf { value: (&root["hosts"]).into(), name: None });
     assert_eq!(leaves["server.port"].name, Some(vec!["Server".to_owned(), "Port".to_owned()]));
 }
 
@@ -104,8 +104,8 @@ fn names_that_contradict_each_other_lose_no_value() {
 
 #[test]
 fn an_empty_document_is_one_leaf() {
-    let leaves = flatten("test", &Map::new()).unwrap();
-    assert_eq!(leaves[""], Leaf { value: Map::new().into(), name: None });
+    let leaves = flatten("test", &Map::new(), None).unwrap();
+    assert_eq!(leaves[""], Leaf { value: Written::Map(WrittenMap::default()), name: None });
     assert_eq!(read(&leaves), Map::new());
 }
 
@@ -126,7 +126,7 @@ fn a_document_nested_too_deeply_is_refused() {
     let nested = |levels: usize, innermost: Value| {
         (0..levels).fold(innermost, |inner, _| Value::Map(map([("a", inner)]))).as_map().unwrap().clone()
     };
-    assert!(flatten("test", &nested(MAX_DEPTH, 1.into())).is_ok());
+    assert!(flatten("test", &nested(MAX_DEPTH, 1.into()), None).is_ok());
     assert!(refused(nested(MAX_DEPTH + 1, 1.into())).contains("nested too deeply"));
     assert!(refused(nested(MAX_DEPTH, vec![].into())).contains("nested too deeply"));
     assert_eq!(flat(&nested(500, 1.into())).len(), 1);

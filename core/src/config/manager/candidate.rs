@@ -3,11 +3,14 @@
 use std::error::Error as StdError;
 use std::sync::Arc;
 
+use super::kinds::without_field;
 use super::layers::Generation;
+use super::merge::with_known_names;
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use crate::config::document::Document;
 use crate::config::edit::Edit;
+use crate::config::value::Map;
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 
@@ -31,8 +34,17 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// Merges the known layers, after applying `edit` to the document of the base.
     ///
     /// # Errors
-    /// Conflict if the edit does not fit the known document of the base.
+    /// Conflict if the edit does not fit the known document of the base. That of [`Candidate::refuse`] for a value that
+    /// does not fit its default.
     pub(super) fn merge(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
+        let candidate = Self::unchecked(shared, edit)?;
+        match shared.settings().mismatches(&candidate.document.written()).refusal() {
+            Some(why) => Err(candidate.refuse(why)),
+            None => Ok(candidate),
+        }
+    }
+
+    fn unchecked(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
         let mut layers = shared.layers();
         let mut base = layers.base();
         if let Some(edit) = &edit {
@@ -91,6 +103,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => None,
         };
         let (document, merged, base) = (document.nested().clone(), merged.written(), Some(base));
+        warn(&shared, &merged, &document);
         shared.put_in_force(InForce { generation, document, merged, base, value });
         drop(saving);
         shared.settings().sources.iter().zip(revisions).for_each(|(source, revision)| source.approve(revision));
@@ -125,4 +138,20 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         }
         error
     }
+}
+
+/// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has converted it.
+fn warn<V: Clone>(shared: &SharedState<V>, merged: &WrittenMap, accepted: &Map) {
+    let settings = shared.settings();
+    let mut warnings = settings.mismatches(merged).tolerated;
+    if !settings.overrides.nested().is_empty() {
+        let (fields, effect) = match settings.is_typed {
+            true => (accepted, "matches no field that the configuration serializes, and probably has no effect"),
+            false => (settings.defaults.nested(), "matches no field of the defaults"),
+        };
+        let unknown = without_field(&with_known_names(&settings.overrides.written(), &fields.into()), fields);
+        warnings.extend(unknown.iter().map(|path| format!("the override {path:?} {effect}")));
+    }
+    let warnings = shared.layers().new_warnings(warnings);
+    warnings.iter().for_each(|warning| tracing::warn!(name = settings.name, "{warning}"));
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::candidate::Candidate;
 use super::changes::Changes;
+use super::kinds::has_field;
 use super::setup::{SavedDefaults, Settings, Setup};
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
@@ -135,16 +136,28 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let (given, wanted, settings) = (&given.0, document.nested(), self.settings());
         let upper = self.0.layers().upper(&given.merged, &settings.overrides.written()).values();
         let mut whole = own(wanted, &given.document, &upper);
-        if let SavedDefaults::None = settings.saved_defaults {
-            whole = without(&whole, settings.defaults.nested());
+        match &settings.saved_defaults {
+            SavedDefaults::All => {}
+            SavedDefaults::Only(saved) => whole = without(&whole, &without(settings.defaults.nested(), saved.nested())),
+            SavedDefaults::None => whole = without(&whole, settings.defaults.nested()),
         }
         let known = given.base.as_ref().map(|base| Arc::new(base.values()));
-        let changed = if known.is_some() {
+        let mut changed = if known.is_some() {
             wishes(&given.document, wanted)
         } else {
             blind_wishes(&given.document, wanted, &whole)
         };
-        Candidate::merge(&self.0, Some(Edit { wishes: changed, known, whole, upper, is_strict }))
+        if settings.strict {
+            changed.retain(|wish| wish.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
+        }
+        let candidate = Candidate::merge(&self.0, Some(Edit { wishes: changed, known, whole, upper, is_strict }))?;
+        // A higher layer may hide a wrong value from the candidate.
+        let mut written = (*document.written()).clone();
+        settings.conform(&mut written);
+        match settings.mismatches(&written).refusal() {
+            Some(why) => Err(candidate.refuse(why)),
+            None => Ok(candidate),
+        }
     }
 
     /// The configuration in force, for [`Engine::write_to`].

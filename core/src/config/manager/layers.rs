@@ -31,6 +31,8 @@ pub(super) struct Layers {
     sources: Vec<SourceState>,
     environment: Environment,
     problems: Problems,
+    /// What was logged about the configuration in force.
+    warnings: Vec<String>,
 }
 
 impl Layers {
@@ -126,6 +128,12 @@ impl Layers {
 
     pub(super) fn last_problem(&self) -> Option<Error> {
         self.problems.last()
+    }
+
+    /// Replaces the warnings about the configuration in force. Returns those that are new.
+    pub(super) fn new_warnings(&mut self, warnings: Vec<String>) -> Vec<String> {
+        let before = std::mem::replace(&mut self.warnings, warnings);
+        self.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
     }
 
     pub(super) fn set_environment(&mut self, environment: Environment) {

@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::kinds::{self, Mismatches};
 use crate::config::document::Document;
 use crate::config::file::FileSource;
 use crate::config::flatten::check;
 use crate::config::source::{Source, name_or_default};
-use crate::config::written::Variant;
+use crate::config::written::{Variant, WrittenMap};
 use crate::error::Result;
 
 /// The settings of a manager.
@@ -38,6 +39,9 @@ pub struct Setup {
     /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a value
     /// without quotes is.
     pub is_typed: bool,
+    /// Whether the defaults count as a type, for a caller without one: values of another kind are refused, and writing
+    /// does not remove stored values that they have no field for.
+    pub strict: bool,
 }
 
 /// What a manager saves if nothing is stored in its base.
@@ -63,6 +67,7 @@ pub(super) struct Settings {
     pub(super) is_file: bool,
     pub(super) overrides: Document,
     pub(super) is_typed: bool,
+    pub(super) strict: bool,
     pub(super) untagged: Vec<Vec<String>>,
     /// What the names of environment variables start with. None if they are not used.
     pub(super) environment: Option<String>,
@@ -94,8 +99,28 @@ impl Settings {
             is_file,
             overrides: setup.overrides,
             is_typed: setup.is_typed,
+            strict: setup.strict && !setup.is_typed,
             untagged: setup.untagged,
             environment: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })
+    }
+
+    /// Gives values the kind of their default where they can have it, unless the caller has types of its own.
+    pub(super) fn conform(&self, document: &mut WrittenMap) {
+        if !self.is_typed {
+            document.expect_texts_of(self.defaults.nested());
+        }
+        if self.strict {
+            kinds::convert(document, self.defaults.nested());
+        }
+    }
+
+    /// The values that still have another kind after [`Settings::conform`].
+    pub(super) fn mismatches(&self, document: &WrittenMap) -> Mismatches {
+        if self.is_typed {
+            Mismatches::default()
+        } else {
+            Mismatches::of(document, self.defaults.nested(), self.strict)
+        }
     }
 }

@@ -104,9 +104,7 @@ impl<V: Clone> SharedState<V> {
 
     fn merged_on(&self, defaults: &WrittenMap, layers: &Layers, base: &WrittenMap) -> WrittenMap {
         let mut merged = layers.merged(defaults, base, &self.settings.overrides.written());
-        if !self.settings.is_typed {
-            merged.expect_texts_of(self.settings.defaults.nested());
-        }
+        self.settings.conform(&mut merged);
         merged
     }
 

@@ -62,8 +62,8 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     /// Waits for the next configuration that differs from the one in force, without limit.
     ///
     /// # Errors
-    /// Closed after a reset, or when all sources were closed; the watch has ended. Any other error of a source is
-    /// returned once; the source's last document remains valid, and the next call continues the watch. If only one of
+    /// Closed after a reset, or when all sources were closed; the watch has ended. Any other error of a source, and
+    /// the refusal of a value that does not fit its default, is returned once; the source's last document remains valid, and the next call continues the watch. If only one of
     /// several sources was closed, no error is returned; [`Engine::last_error`] reports it.
     ///
     /// # Cancel safety
@@ -79,7 +79,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     .with_key(&self.shared.settings().name));
             }
             if let Some(candidate) = self.next_candidate() {
-                return Ok(candidate);
+                return candidate;
             }
             let next = select_all(self.sources.iter_mut().map(|(_, watch)| watch.next()));
             let (change, which) = tokio::select! {
@@ -124,7 +124,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         }
     }
 
-    fn next_candidate(&mut self) -> Option<Candidate<V>> {
+    fn next_candidate(&mut self) -> Option<Result<Candidate<V>>> {
         let merged = {
             let layers = self.shared.layers();
             self.shared.merged(&layers, &layers.base())
@@ -142,7 +142,6 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             return None;
         }
         self.offered = offer;
-        // Only an edit can be in conflict.
-        Candidate::merge(&self.shared, None).ok()
+        Some(Candidate::merge(&self.shared, None))
     }
 }

@@ -66,3 +66,10 @@ fn read_texts<T: DeserializeOwned>(merged: &WrittenMap, defaults: &Map) -> Resul
         T::deserialize(Node::from(&texts)).map_err(|_| error)
     })
 }
+
+/// Whether `T` holds any document, as `serde_json::Value` does, and so says nothing about the types of values.
+pub(super) fn is_generic_map<T: Serialize + DeserializeOwned>() -> bool {
+    let probe =
+        Document::new([("a list".to_owned(), vec![true.into()].into()), ("a number".to_owned(), 1.into())].into());
+    probe.to::<T>().and_then(|read| Document::from_serialize(&read)).is_ok_and(|read| read == probe)
+}

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::value::tests::any_value;
 use crate::config::value::{Map, Value};
+use crate::config::yaml::write_leaf;
 use crate::key_value::KeyValue;
 use crate::wire::{self, CompareResult, CompareTarget, Compared, Operation, TxnRequest};
 
@@ -146,7 +147,7 @@ fn any_leaves() -> impl Strategy<Value = Map> {
 }
 
 fn unnamed(leaves: &Map) -> flatten::Leaves {
-    let leaf = |value: &Value| flatten::Leaf { value: value.clone(), name: None };
+    let leaf = |value: &Value| flatten::Leaf { value: value.into(), name: None };
     leaves.iter().map(|(path, value)| (path.clone(), leaf(value))).collect()
 }
 
@@ -295,12 +296,15 @@ fn an_unchanged_value_keeps_its_text_and_a_new_name_is_a_change() {
     store.put(format!("{PREFIX}zip").as_bytes(), "08523 # as printed");
     let known = store.stored();
     let mut new = unnamed(&many(200, 1));
-    new.insert("zip".to_owned(), flatten::Leaf { value: 8523.0.into(), name: None });
+    new.insert("zip".to_owned(), flatten::Leaf { value: (&Value::from(8523.0)).into(), name: None });
     let zip = |store: &Store| String::from_utf8(store.keys[format!("{PREFIX}zip").as_bytes()].0.clone()).unwrap();
     assert!(store.commit(SavePlan::replacing(PREFIX, &known, &new).txn));
     assert_eq!(zip(&store), "08523 # as printed");
     let known = store.stored();
-    new.insert("zip".to_owned(), flatten::Leaf { value: 8523.0.into(), name: Some(vec!["ZIP".to_owned()]) });
+    new.insert(
+        "zip".to_owned(),
+        flatten::Leaf { value: (&Value::from(8523.0)).into(), name: Some(vec!["ZIP".to_owned()]) },
+    );
     assert!(store.commit(SavePlan::replacing(PREFIX, &known, &new).txn));
-    assert_eq!(zip(&store), r#"8523.0 # ["ZIP"]"#);
+    assert_eq!(zip(&store), r#"08523 # ["ZIP"]"#);
 }

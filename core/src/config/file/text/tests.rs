@@ -66,6 +66,12 @@ fn half_a_character_or_another_encoding_is_refused() {
     }
 }
 
+fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
+    let Written::Map(mut wanted) = decode(bytes).unwrap().parse().unwrap().value else { panic!("a map") };
+    wanted.apply(changes);
+    super::edit(bytes, changes, &wanted)
+}
+
 #[test]
 fn a_changed_file_keeps_its_encoding() {
     let changes = [Change { path: vec!["port".to_owned()], value: Some(2.into()) }];

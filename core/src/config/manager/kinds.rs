@@ -1,0 +1,125 @@
+//! Compares values with their defaults, for programs without types of their own. No I/O.
+
+use serde::Deserialize;
+
+use crate::config::de::Node;
+use crate::config::value::{Map, Value};
+use crate::config::written::{Written, WrittenMap, typical_item};
+
+/// The values of another kind than their default, each as `path: expected …, found …`.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Mismatches {
+    pub(super) refused: Vec<String>,
+    pub(super) tolerated: Vec<String>,
+}
+
+/// How many values a message names.
+const MAX_NAMED: usize = 10;
+
+impl Mismatches {
+    /// With `strict`, all are refused. Otherwise only a map in place of a string or a number is.
+    pub(super) fn of(document: &WrittenMap, defaults: &Map, strict: bool) -> Self {
+        let mut found = Self::default();
+        found.add_entries("", document, defaults, strict);
+        found
+    }
+
+    /// Why the document is refused, if it is.
+    pub(super) fn refusal(&self) -> Option<String> {
+        (!self.refused.is_empty()).then(|| self.refused.join("; "))
+    }
+
+    fn add_entries(&mut self, above: &str, map: &WrittenMap, defaults: &Map, strict: bool) {
+        for (key, default) in defaults {
+            if let Some(value) = map.entries.get(key) {
+                self.add(&format!("{above}{key}"), value, default, strict);
+            }
+        }
+    }
+
+    fn add(&mut self, path: &str, value: &Written, default: &Value, strict: bool) {
+        let is_float = matches!(value, Written::Scalar { value: Value::Float(_), .. });
+        let expected = match (value, default) {
+            (_, Value::Null) => return,
+            (Written::Map(map), Value::Map(defaults)) if !map.is_cleared => {
+                return self.add_entries(&format!("{path}."), map, defaults, strict);
+            }
+            // `tls: null` switches an optional part off.
+            (_, Value::Map(_)) if !strict && value.kind() == "null" => return,
+            (Written::List(items), Value::List(defaults)) => {
+                let default = typical_item(defaults).unwrap_or_default();
+                let items = items.iter().enumerate();
+                return items.for_each(|(at, item)| self.add(&format!("{path}[{at}]"), item, &default, strict));
+            }
+            (_, Value::Int(_) | Value::Uint(_)) if strict && is_float => "an integer",
+            _ => Written::from(default).kind(),
+        };
+        let found = value.kind();
+        if found != expected {
+            let is_refused = strict || (found == "a map" && matches!(expected, "a string" | "a number"));
+            let list = if is_refused { &mut self.refused } else { &mut self.tolerated };
+            if list.len() < MAX_NAMED {
+                list.push(format!("{path}: expected {expected}, found {found}"));
+            }
+        }
+    }
+}
+
+/// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
+pub(super) fn convert(map: &mut WrittenMap, defaults: &Map) {
+    for (key, default) in defaults {
+        if let Some(value) = map.entries.get_mut(key) {
+            convert_value(value, default);
+        }
+    }
+}
+
+fn convert_value(value: &mut Written, default: &Value) {
+    match (&mut *value, default) {
+        (Written::Map(map), Value::Map(defaults)) => convert(map, defaults),
+        (Written::List(items), Value::List(defaults)) => {
+            let default = typical_item(defaults).unwrap_or_default();
+            items.iter_mut().for_each(|item| convert_value(item, &default));
+        }
+        (Written::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = Written::List(Vec::new()),
+        _ => {
+            let node = Node::from(&*value);
+            let converted = match default {
+                Value::Bool(_) => bool::deserialize(node).map(Value::from),
+                Value::Int(_) | Value::Uint(_) => {
+                    i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from))
+                }
+                Value::Float(_) => f64::deserialize(node).map(Value::from),
+                Value::Text(_) => String::deserialize(node).map(Value::from),
+                Value::Null | Value::List(_) | Value::Map(_) => return,
+            };
+            if let Ok(converted) = converted {
+                *value = (&converted).into();
+            }
+        }
+    }
+}
+
+/// Whether the defaults have a field for a path. An empty map and null have one for everything below them.
+pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
+    let Some((key, rest)) = path.split_first().filter(|_| !defaults.is_empty()) else { return true };
+    defaults.get(key).is_some_and(|default| default.as_map().is_none_or(|below| has_field(below, rest)))
+}
+
+/// The paths of the values for which `fields` has no field. Null is no value.
+pub(super) fn without_field(values: &WrittenMap, fields: &Map) -> Vec<String> {
+    let mut paths = Vec::new();
+    for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
+        match (value, fields.get(key)) {
+            (_, None) => paths.push(key.clone()),
+            (Written::Map(below), Some(Value::Map(fields))) => {
+                paths.extend(without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
+            }
+            _ => {}
+        }
+    }
+    paths
+}
+
+#[cfg(test)]
+mod tests;

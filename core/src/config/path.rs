@@ -1,0 +1,156 @@
+//! Finds, sets and removes one value by a path that a person has typed, such as `servers.0.port`.
+//!
+//! Case does not matter, keys may contain dots, and an item of a list is `.0` or `[0]`.
+
+use super::letter_case::lower;
+use super::value::Value;
+use super::written::{Written, WrittenMap};
+
+#[derive(Clone, Debug)]
+enum Step {
+    Key(String),
+    Item(usize),
+}
+
+/// The steps to the deepest value on a path that exists, and the rest of the path. That is empty or begins with `.` or
+/// `[`.
+fn follow<'a>(value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
+    let found = match value {
+        Written::Map(map) => follow_map(map, path),
+        Written::List(items) => index(path).and_then(|(at, rest)| Some(after(Step::Item(at), items.get(at)?, rest))),
+        _ => None,
+    };
+    found.unwrap_or((Vec::new(), path))
+}
+
+fn follow_map<'a>(map: &WrittenMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
+    let entries = map.entries.iter().filter_map(|(key, value)| {
+        let rest = after_key(path.strip_prefix('.')?, key)?;
+        // If a key has a value and others continue it after a dot, a new one may do so too.
+        let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
+        let is_sibling = rest.starts_with('.') && matches!(value, Written::Scalar { .. }) && has_siblings();
+        (!is_sibling).then(|| after(Step::Key(key.clone()), value, rest))
+    });
+    entries.min_by_key(|(_, rest)| rest.len())
+}
+
+/// As [`follow`], after a first step to `value`.
+fn after<'a>(step: Step, value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
+    let (steps, rest) = follow(value, path);
+    ([vec![step], steps].concat(), rest)
+}
+
+/// What follows `key` in `path`, if that begins with it.
+fn after_key<'a>(path: &'a str, key: &str) -> Option<&'a str> {
+    let end = path.char_indices().nth(key.chars().count()).map_or(path.len(), |(at, _)| at);
+    let (start, rest) = path.split_at(end);
+    let is_whole = rest.is_empty() || rest.starts_with('.') || index(rest).is_some();
+    (is_whole && lower(start) == lower(key)).then_some(rest)
+}
+
+/// The index at the start of a path, and what follows it.
+fn index(path: &str) -> Option<(usize, &str)> {
+    let (digits, rest) = match path.strip_prefix('[') {
+        Some(inside) => inside.split_once(']')?,
+        None => path.strip_prefix('.').map(|path| path.split_at(path.find(['.', '[']).unwrap_or(path.len())))?,
+    };
+    let is_index =
+        digits.bytes().all(|byte| byte.is_ascii_digit()) && (rest.is_empty() || rest.starts_with(['.', '[']));
+    Some((digits.parse().ok().filter(|_| is_index)?, rest))
+}
+
+fn walk<'a>(value: &'a mut Written, steps: &[Step]) -> Option<&'a mut Written> {
+    steps.iter().try_fold(value, |value, step| match (value, step) {
+        (Written::Map(map), Step::Key(key)) => map.entries.get_mut(key),
+        (Written::List(items), Step::Item(at)) => items.get_mut(*at),
+        _ => None,
+    })
+}
+
+/// `value` inside the maps that the rest of a path names.
+fn wrapped(rest: &str, value: Written) -> Written {
+    let keys = rest.strip_prefix('.').into_iter().flat_map(|rest| rest.rsplit('.'));
+    keys.fold(value, |value, key| Written::map([(key.to_owned(), value)].into()))
+}
+
+impl WrittenMap {
+    /// The value at a path.
+    pub fn find(&self, path: &str) -> Option<Written> {
+        let path = format!(".{path}");
+        let (steps, rest) = follow_map(self, &path)?;
+        let (Step::Key(key), steps) = steps.split_first().filter(|_| rest.is_empty())? else { return None };
+        let found = steps.iter().try_fold(self.entries.get(key)?, |value, step| match (value, step) {
+            (Written::Map(map), Step::Key(key)) => map.entries.get(key),
+            (Written::List(items), Step::Item(at)) => items.get(*at),
+            _ => None,
+        });
+        found.cloned()
+    }
+
+    /// Sets the value at a path, and creates the maps that lead to it. The index after the last item of a list adds one.
+    /// Returns the value that was there.
+    ///
+    /// # Errors
+    /// Why it is refused: other values would be lost.
+    pub(super) fn insert(&mut self, path: &str, value: Written) -> Result<Option<Written>, String> {
+        self.as_value(|root| {
+            let whole = format!(".{path}");
+            let (steps, rest) = follow(root, &whole);
+            let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
+            let Some(place) = walk(root, &steps) else { return Ok(None) };
+            match place {
+                Written::Map(map)
+                    if rest.is_empty() && !map.entries.is_empty() && !matches!(value, Written::Map(_)) =>
+                {
+                    return Err(format!("{existing} is a map, whose values would be lost: unset it first"));
+                }
+                _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
+                Written::Map(map) if rest.starts_with('.') => {
+                    let first = rest[1..].split('.').next().unwrap_or_default();
+                    match map.entries.keys().any(|key| lower(key) == lower(first)) {
+                        true => drop(map.entries.insert(rest[1..].to_owned(), value)),
+                        false => drop(map.entries.insert(first.to_owned(), wrapped(&rest[1 + first.len()..], value))),
+                    }
+                }
+                Written::List(items) => match index(rest) {
+                    Some((at, rest)) if at == items.len() && !rest.starts_with('[') => items.push(wrapped(rest, value)),
+                    _ => {
+                        let len = items.len();
+                        return Err(format!(
+                            "{existing} is a list with {len} items: give an index from 0, or {len} to add one"
+                        ));
+                    }
+                },
+                Written::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrapped(rest, value),
+                other => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
+            }
+            Ok(None)
+        })
+    }
+
+    /// Removes the value at a path, and returns it. The items after an item move up. A map stays if it becomes empty.
+    pub(super) fn remove(&mut self, path: &str) -> Option<Written> {
+        self.as_value(|root| {
+            let path = format!(".{path}");
+            let (steps, rest) = follow(root, &path);
+            let (last, above) = steps.split_last().filter(|_| rest.is_empty())?;
+            match (walk(root, above)?, last) {
+                (Written::Map(map), Step::Key(key)) => map.entries.remove(key),
+                (Written::List(items), Step::Item(at)) => Some(items.remove(*at)),
+                _ => None,
+            }
+        })
+    }
+
+    fn as_value<T>(&mut self, change: impl FnOnce(&mut Written) -> T) -> T {
+        let mut root = Written::Map(std::mem::take(self));
+        let result = change(&mut root);
+        if let Written::Map(root) = root {
+            *self = root;
+        }
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,51 @@
+use super::*;
+use crate::config::Document;
+
+fn document(yaml: &str) -> WrittenMap {
+    (*Document::from_yaml(yaml).unwrap().written()).clone()
+}
+
+fn seven() -> Written {
+    document("v: 07").entries["v"].clone()
+}
+
+#[test]
+fn a_value_is_replaced_where_it_is_or_added() {
+    for (before, path, after) in [
+        ("Server: {Port: 1}", "server.port", "Server: {Port: 07}"),
+        ("Server: {Port: 1}", "SERVER.new", "Server: {Port: 1, new: 07}"),
+        ("k8s.io/app: {x: 1}", "k8s.io/app.z", "k8s.io/app: {x: 1, z: 07}"),
+        ("{org: 1, org.a: 2}", "org.a", "{org: 1, org.a: 07}"),
+        ("{org: 1, org.a: 2}", "org.b", "{org: 1, org.a: 2, org.b: 07}"),
+        ("a: 1.10", "b.c.d", "{a: 1.10, b: {c: {d: 07}}}"),
+        ("a:", "a.b", "a: {b: 07}"),
+        ("a: [{p: 1}, {p: 02}]", "a.0.p", "a: [{p: 07}, {p: 02}]"),
+        ("a: [[1, 2]]", "a[0][1]", "a: [[1, 07]]"),
+        ("a: [1]", "a.1.p", "a: [1, {p: 07}]"),
+        ("a: {'0': 1}", "a.0", "a: {'0': 07}"),
+    ] {
+        let mut root = document(before);
+        root.insert(path, seven()).unwrap();
+        assert_eq!(root, document(after), "{before}, {path}");
+        assert_eq!(root.find(path), Some(seven()));
+    }
+}
+
+#[test]
+fn what_would_destroy_other_values_is_refused() {
+    let before = document("{map: {a: 1}, list: [1], flat: 2}");
+    for path in ["map", "map[0]", "list.2", "list.a", "list.-1", "list.0.a", "flat.below", "flat[0]"] {
+        let mut root = before.clone();
+        assert!(root.insert(path, seven()).is_err(), "{path}");
+        assert_eq!(root, before);
+    }
+}
+
+#[test]
+fn a_value_or_an_item_is_removed() {
+    let mut root = document("{Map: {a: 1}, list: [01, 02, 03]}");
+    for (path, exists) in [("map.a", true), ("map.a", false), ("list.1", true), ("list.2", false), ("", false)] {
+        assert_eq!(root.remove(path).is_some(), exists, "{path}");
+    }
+    assert_eq!(root, document("{Map: {}, list: [01, 03]}"));
+}

@@ -1,0 +1,107 @@
+//! Writes scalars as they were written before: `1.10` and not `1.1`.
+//!
+//! The writers and the editor know values only. This module corrects their output afterwards.
+
+use std::ops::Range;
+
+use super::decode;
+use super::layout::write_document;
+use super::read::{Kind, MAX_NODES, Tree};
+use super::write::write_leaf;
+use crate::config::value::Value;
+use crate::config::written::{Written, WrittenMap};
+
+/// Writes one value on one line, with the text of its scalars.
+pub(crate) fn spell_leaf(value: &Written) -> String {
+    match value {
+        Written::Scalar { text: Some(text), .. } => text.clone(),
+        Written::Scalar { value, text: None } => write_leaf(value),
+        _ => spelled(write_leaf(&value.value()), value),
+    }
+}
+
+/// Writes a document for people, with the text of its scalars.
+pub(crate) fn spell_document(root: &WrittenMap) -> String {
+    spelled(write_document(&root.values()), &Written::Map(root.clone()))
+}
+
+fn spelled(text: String, wanted: &Written) -> String {
+    if has_own_spelling(wanted) { respell(&text, wanted).unwrap_or(text) } else { text }
+}
+
+/// Whether a scalar was written differently than the writers would do it.
+fn has_own_spelling(value: &Written) -> bool {
+    match value {
+        Written::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
+        Written::List(items) => items.iter().any(has_own_spelling),
+        Written::Map(map) => map.entries.values().any(has_own_spelling),
+        Written::Variable { .. } => false,
+    }
+}
+
+/// Changes the scalars in a text that has the values of `wanted` to the text that they have there. None if that is
+/// impossible, for example because two of them share an anchor.
+pub(crate) fn respell(text: &str, wanted: &Written) -> Option<String> {
+    let tree = Tree::read(text, MAX_NODES).ok()?;
+    let mut changes = Vec::new();
+    add_changes(&tree, 0, wanted, false, &mut changes)?;
+    let (mut edited, mut at) = (String::with_capacity(text.len()), 0);
+    for (range, new) in &changes {
+        edited.push_str(tree.text.get(at..range.start)?);
+        edited.push_str(new);
+        at = range.end;
+    }
+    let edited = if changes.is_empty() { text.to_owned() } else { tree.separators.show(edited + tree.text.get(at..)?) };
+    let mut wanted = wanted.clone();
+    forget_empty_texts(&mut wanted);
+    let found = decode::read(&edited).ok()?.value;
+    // A text without a document is an empty map.
+    let is_empty = found.value().is_null() && wanted.value().as_map().is_some_and(|map| map.is_empty());
+    (is_empty || wanted.is_stored_as(&found)).then_some(edited)
+}
+
+/// A null without any text cannot be written everywhere, so `null` is accepted in its place.
+fn forget_empty_texts(value: &mut Written) {
+    match value {
+        Written::Scalar { text, .. } => drop(text.take_if(|text| text.is_empty())),
+        Written::List(items) => items.iter_mut().for_each(forget_empty_texts),
+        Written::Map(map) => map.entries.values_mut().for_each(forget_empty_texts),
+        Written::Variable { .. } => {}
+    }
+}
+
+/// Adds the replacements below a node, in the order of the text. Only an entry of a map `may_be_empty`.
+fn add_changes(
+    tree: &Tree<'_>,
+    index: usize,
+    wanted: &Written,
+    may_be_empty: bool,
+    changes: &mut Vec<(Range<usize>, String)>,
+) -> Option<()> {
+    let Some(node) = tree.node(index) else { return Some(()) };
+    match (&node.kind, wanted) {
+        (Kind::Scalar(found), Written::Scalar { value, text: Some(text) }) if found == value => {
+            let present = tree.text.get(node.start..node.end)?;
+            if text.is_empty() && may_be_empty && !present.is_empty() {
+                changes.push((tree.text[..node.start].trim_end_matches(' ').len()..node.end, String::new()));
+            } else if !text.is_empty() && text != present {
+                changes.push((node.start..node.end, format!("{}{text}", if present.is_empty() { " " } else { "" })));
+            }
+        }
+        (Kind::List(children), Written::List(items)) => {
+            for (child, item) in children.iter().zip(items) {
+                add_changes(tree, *child, item, false, changes)?;
+            }
+        }
+        (Kind::Map(children), Written::Map(map)) => {
+            for pair in children.chunks_exact(2) {
+                let key: Value = decode::value_at(tree, pair[0]).ok()?.value();
+                if let Some(value) = decode::key_text(key).and_then(|key| map.entries.get(&key)) {
+                    add_changes(tree, pair[1], value, true, changes)?;
+                }
+            }
+        }
+        _ => {}
+    }
+    Some(())
+}

@@ -1,0 +1,40 @@
+//! Managers whose defaults are JSON.
+
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::config::Manager;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use crate::story::{Directory, SOON};
+
+fn manager(directory: &Directory, strict: bool) -> Manager<Value> {
+    Manager::new("app", json!({"port": 80, "tag": "", "labels": {}})).path(directory.path()).strict(strict)
+}
+
+#[tokio::test]
+async fn a_map_for_a_number_is_refused_during_a_watch_and_other_kinds_only_if_strict() {
+    let directory = Directory::with("port: 80a\ntag: 1.10\n");
+    let refused = manager(&directory, true).read().await.unwrap_err();
+    assert!(refused.kind() == ErrorKind::Malformed && !refused.to_string().contains("80a"), "{refused}");
+    let (manager, (send, mut errors)) = (manager(&directory, false), mpsc::unbounded_channel());
+    manager.on_error(move |error| drop(send.send(error.to_string())));
+    manager.start_watch().await.unwrap();
+    directory.write("port: {a: 1}\n");
+    let error = timeout(SOON, errors.recv()).await.unwrap().unwrap();
+    assert!(error.contains("port: expected a number, found a map"), "{error}");
+    assert_eq!(*manager.get(), json!({"port": "80a", "tag": "1.10", "labels": {}}));
+    assert!(manager.last_error().is_some());
+}
+
+#[tokio::test]
+async fn a_strict_update_keeps_values_without_a_field_and_stores_none_of_another_kind() {
+    for (strict, expected) in [(true, "port: 81\npool: 64\nlabels: {}\n"), (false, "port: 81\nlabels: {}\n")] {
+        let directory = Directory::with("port: 80\npool: 64\nlabels: {a: b}\n");
+        let manager = manager(&directory, strict);
+        manager.update(|_| json!({"port": 81, "tag": "", "labels": {}})).await.unwrap();
+        assert_eq!(directory.read(), expected);
+        let wrong = manager.write(json!({"port": "x", "tag": "", "labels": {}})).await;
+        assert_eq!(wrong.err().map(|error| error.kind()), strict.then_some(ErrorKind::InvalidArgument));
+    }
+}
