@@ -243,6 +243,12 @@ typedef struct gocore_etcd_log_record gocore_etcd_log_record;
  */
 typedef struct gocore_etcd_registration gocore_etcd_registration;
 
+/* A call of one instance, whose result the view takes into account.
+ *
+ * Ownership: freed with gocore_etcd_service_call_free; it outlives its view. Threads: any number at once.
+ */
+typedef struct gocore_etcd_service_call gocore_etcd_service_call;
+
 /* One event of a service.
  *
  * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_service_event_clone
@@ -2505,6 +2511,11 @@ void gocore_etcd_instance_free(gocore_etcd_instance *instance);
  * Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
  */
 
+/* A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends with
+ * NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
+ */
+typedef bool (*gocore_etcd_health_check)(void *user_data, char *why, size_t why_len);
+
 /* Options for registering an instance. */
 typedef struct gocore_etcd_register_options {
     /* Set by GOCORE_ETCD_REGISTER_OPTIONS_INIT. */
@@ -2521,11 +2532,31 @@ typedef struct gocore_etcd_register_options {
     int32_t background;
     /* Must be zero. */
     int32_t reserved_2;
+    /* The instance is listed only while this check passes. The first check runs before the instance is listed. Each
+       change is logged with its reason. NULL: no check. Since 0.3, as all fields below.
+       
+       Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check has
+       passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the background, or
+       with gocore_etcd_registry_register_async. */
+    gocore_etcd_health_check check;
+    /* Passed to `check`. */
+    void *check_user_data;
+    /* Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned. May be
+       NULL. */
+    gocore_etcd_user_free check_user_free;
+    /* The time from the end of one check to the start of the next. 0 is the default of 5 s. */
+    int64_t check_interval_ms;
+    /* A check that takes longer has failed. The next one starts only after it has returned. 0 is the interval. */
+    int64_t check_timeout_ms;
+    /* How many checks in a row must fail before a listed instance is paused. 0 is the default of 1. */
+    uint32_t check_failures;
+    /* Must be zero. */
+    int32_t reserved_3;
 } gocore_etcd_register_options;
 
 /* Every field of gocore_etcd_register_options at its default. */
 #define GOCORE_ETCD_REGISTER_OPTIONS_INIT \
-    { sizeof(gocore_etcd_register_options), 0, 0, 0, 0, 0 }
+    { sizeof(gocore_etcd_register_options), 0, 0, 0, 0, 0, 0, NULL, 0, 0, 0, 0, 0 }
 
 /* Receives the result of gocore_etcd_registry_register_async. With GOCORE_ETCD_STATUS_OK `registration` is the
  * registration and `err` is NULL. Otherwise `registration` is NULL. The callback owns both and must free them.
@@ -2597,7 +2628,7 @@ gocore_etcd_status gocore_etcd_registry_register_async(gocore_etcd_client *clien
 /* It was deregistered, or its client was closed. No other state follows. */
 #define GOCORE_ETCD_REGISTRATION_DEREGISTERED 5
 
-/* The owner has paused the registration: the instance is not in etcd until it is resumed. */
+/* The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends. */
 #define GOCORE_ETCD_REGISTRATION_PAUSED 6
 
 /* A change of a registered instance. */
@@ -2703,8 +2734,21 @@ gocore_etcd_status gocore_etcd_registration_deregister(gocore_etcd_registration 
                                                        int64_t timeout_ms,
                                                        gocore_etcd_error **err);
 
+/* Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has returned
+ * and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
+ *
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+ *
+ * Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`;
+ * blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
+ * DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_registration_cancel_wait(gocore_etcd_registration *registration,
+                                                        int64_t timeout_ms,
+                                                        gocore_etcd_error **err);
+
 /* Frees a registration. If the instance is still registered, it is deregistered in the background;
- * gocore_etcd_client_close waits for that. NULL is allowed.
+ * gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
  *
  * Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
  * 0.1.
@@ -3250,14 +3294,20 @@ typedef struct gocore_etcd_pick_options {
     int32_t weighted;
     /* Must be zero. */
     int32_t reserved;
+    /* Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are the
+       fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since 0.3. */
+    const struct gocore_etcd_metadata *prefer;
+    /* How many entries there are. */
+    size_t prefer_len;
 } gocore_etcd_pick_options;
 
 /* Every field of gocore_etcd_pick_options at its default. */
 #define GOCORE_ETCD_PICK_OPTIONS_INIT \
-    { sizeof(gocore_etcd_pick_options), NULL, 0, 0, NULL, NULL, 0, 0 }
+    { sizeof(gocore_etcd_pick_options), NULL, 0, 0, NULL, NULL, 0, 0, NULL, 0 }
 
 /* Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is the
- * instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. It looks at every instance of the service.
+ * instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at every
+ * instance of the service.
  *
  * Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never waits.
  * Errors: INVALID_ARGUMENT. Since 0.2.
@@ -3266,6 +3316,45 @@ gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_
                                                       const gocore_etcd_pick_options *options,
                                                       gocore_etcd_instance **instance,
                                                       gocore_etcd_error **err);
+
+/* Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
+ * gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call, or
+ * NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+ *
+ * Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_service_view_call(const gocore_etcd_service_view *view,
+                                                 const gocore_etcd_pick_options *options,
+                                                 gocore_etcd_service_call **call,
+                                                 gocore_etcd_error **err);
+
+/* The instance to call.
+ *
+ * Ownership: it lives as long as `call`; NULL if `call` is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const gocore_etcd_instance *gocore_etcd_service_call_instance(const gocore_etcd_service_call *call);
+
+/* Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after this
+ * call began.
+ *
+ * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
+ * does nothing. Since 0.3.
+ */
+void gocore_etcd_service_call_succeeded(const gocore_etcd_service_call *call);
+
+/* Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
+ *
+ * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
+ * does nothing. Since 0.3.
+ */
+void gocore_etcd_service_call_failed(const gocore_etcd_service_call *call);
+
+/* Frees a call, which reports nothing. NULL is allowed.
+ *
+ * Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
+ */
+void gocore_etcd_service_call_free(gocore_etcd_service_call *call);
 
 /* Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for 20
  * s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one every 20
@@ -3282,6 +3371,7 @@ void gocore_etcd_service_view_report_failure(const gocore_etcd_service_view *vie
                                              const gocore_etcd_instance *instance);
 
 /* Reports that a call of `instance` has succeeded, which ends the effect of gocore_etcd_service_view_report_failure.
+ * It does so even if the call began before the failure; gocore_etcd_service_view_call tells these cases apart.
  *
  * Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
  * does nothing. Since 0.2.

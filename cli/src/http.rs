@@ -1,24 +1,110 @@
-//! Short HTTP requests without TLS, for health checks.
+//! Short HTTP requests, for health checks.
 
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Response, Uri};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use http::header::{AUTHORIZATION, HOST};
+use http::{Request, Response, Uri};
 use http_body_util::Empty;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::{ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
 
-/// How long an answer may take.
+/// How long [`get`] waits for an answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Sends a GET request, and returns the answer without its body.
+/// The certificates that a server must be signed by.
+pub(crate) struct Tls(TlsConnector);
+
+impl Tls {
+    /// Trusts the certificates in the file `ca`, or else those of the system.
+    pub(crate) fn new(ca: Option<&Path>) -> Result<Self, String> {
+        let certificates = match ca {
+            Some(file) => CertificateDer::pem_file_iter(file)
+                .and_then(Iterator::collect)
+                .map_err(|error| format!("{}: {error}", file.display()))?,
+            None => rustls_native_certs::load_native_certs().certs,
+        };
+        let mut roots = RootCertStore::empty();
+        if roots.add_parsable_certificates(certificates).0 == 0 {
+            return Err("no CA certificate was found".to_owned());
+        }
+        let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let config = config.with_safe_default_protocol_versions().map_err(describe)?;
+        Ok(Self(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into()))
+    }
+}
+
+/// [`request`] without TLS, and with a timeout.
+pub(crate) async fn get(uri: Uri) -> Result<Response<()>, String> {
+    let answer = tokio::time::timeout(TIMEOUT, request(&uri, None)).await;
+    answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}")))
+}
+
+/// Connects to the host and port of a URL.
+pub(crate) async fn connect(uri: &Uri) -> Result<TcpStream, String> {
+    let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
+    TcpStream::connect((host(uri), port)).await.map_err(describe)
+}
+
+/// Sends a GET request, and returns the answer without its body. A user and password in the URL are sent as basic
+/// authentication.
 ///
 /// # Errors
 /// Why there was no answer.
-pub(crate) async fn get(uri: Uri) -> Result<Response<()>, String> {
-    let client = Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build_http::<Empty<&[u8]>>();
-    match tokio::time::timeout(TIMEOUT, client.get(uri)).await {
-        Ok(Ok(response)) => Ok(response.map(drop)),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no answer within {TIMEOUT:?}")),
+pub(crate) async fn request(uri: &Uri, tls: Option<&Tls>) -> Result<Response<()>, String> {
+    let stream = connect(uri).await?;
+    let Some(Tls(connector)) = tls else { return exchange(stream, uri).await };
+    let name = ServerName::try_from(host(uri).to_owned()).map_err(describe)?;
+    exchange(connector.connect(name, stream).await.map_err(describe)?, uri).await
+}
+
+async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Result<Response<()>, String> {
+    let authority = uri.authority().map_or("", |authority| authority.as_str());
+    let (user, place) = authority.rsplit_once('@').map_or((None, authority), |(user, place)| (Some(user), place));
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let mut request = Request::get(format!("{}{query}", uri.path())).header(HOST, place);
+    if let Some(user) = user {
+        request = request.header(AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(unescaped(user))));
     }
+    let request = request.body(Empty::<&[u8]>::new()).map_err(describe)?;
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(describe)?;
+    let driving = async {
+        // An error of the connection reaches the request too.
+        let _ = connection.await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        response = sender.send_request(request) => response.map(|response| response.map(drop)).map_err(describe),
+        never = driving => never,
+    }
+}
+
+/// Without the brackets of an IPv6 address.
+fn host(uri: &Uri) -> &str {
+    uri.host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+/// Decodes `%40` and the like.
+fn unescaped(text: &str) -> Vec<u8> {
+    let mut parts = text.split('%');
+    let mut bytes = Vec::from(parts.next().unwrap_or_default());
+    for part in parts {
+        let code = part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
+        let (byte, rest) = code.unwrap_or((b'%', part));
+        bytes.push(byte);
+        bytes.extend(rest.bytes());
+    }
+    bytes
+}
+
+fn describe(error: impl ToString) -> String {
+    error.to_string()
 }

@@ -13,6 +13,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::{GetBatcher, KvClient};
 use crate::lease::Leases;
+use crate::publisher::Publishers;
 use crate::range::Range;
 use crate::session::Sessions;
 use crate::tasks::Tasks;
@@ -54,6 +55,7 @@ struct Handle {
     leases: Leases,
     watches: Watches,
     contenders: ContenderQueue,
+    publishers: Publishers,
     cache: Cache,
 }
 
@@ -88,6 +90,7 @@ impl Client {
         let sessions =
             Sessions::new(kv_client.clone(), tasks.clone(), leases.clone(), watches.clone(), keyspace.clone());
         let contenders = ContenderQueue::new(kv_client.clone(), tasks.clone(), sessions, watches.clone());
+        let publishers = Publishers::new(kv_client.clone(), tasks.clone(), leases.clone(), watches.clone());
         let get_batcher = GetBatcher::default();
         Ok(Self(Arc::new(Handle {
             keyspace,
@@ -98,6 +101,7 @@ impl Client {
             leases,
             watches,
             contenders,
+            publishers,
             cache,
         })))
     }
@@ -244,6 +248,10 @@ impl Client {
     /// What is kept for a start without etcd.
     pub(crate) fn cache(&self) -> &Cache {
         &self.0.cache
+    }
+
+    pub(crate) fn publishers(&self) -> &Publishers {
+        &self.0.publishers
     }
 
     pub(crate) fn contenders(&self) -> &ContenderQueue {

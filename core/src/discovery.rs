@@ -33,16 +33,20 @@ use crate::keyspace;
 use crate::monitoring::operation_span;
 use crate::range::Range;
 
+mod candidates;
 mod instance_tracker;
 mod last_instances;
 mod listed_instance;
 mod pick;
+mod service_call;
 mod service_event;
 mod service_view;
 mod service_watch;
+mod turns;
 mod view_state;
 
 pub use self::pick::PickOptions;
+pub use self::service_call::ServiceCall;
 pub use self::service_event::{ServiceEvent, ServiceEventKind};
 pub use self::service_view::{ServiceView, ViewChanges, ViewOptions};
 pub use self::service_watch::ServiceWatch;

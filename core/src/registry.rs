@@ -13,23 +13,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use self::publisher::Publisher;
-use self::status::Shared;
-pub use self::status::{RegistrationChanges, RegistrationState};
+pub use self::health_check::HealthCheck;
 use crate::client::Client;
 use crate::descriptor::Descriptor;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::lease::{Lease, Ttl};
-use crate::time::Deadline;
+use crate::error::Result;
+use crate::lease::Ttl;
+use crate::publisher::{Plan, Publisher, Stored, Subject};
+pub use crate::publisher::{RegistrationChanges, RegistrationState};
 
-mod ownership;
-mod publisher;
-mod status;
+mod health_check;
 
 /// The TTL of a registration if the caller gives none.
 pub const DEFAULT_REGISTRATION_TTL: Duration = Duration::from_secs(15);
@@ -39,7 +33,8 @@ const OP: &str = "registry.register";
 /// Options of a registration. The default is what [`Client::register`] uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RegisterOptions {
-    /// Whether to refuse an id that is already registered, with AlreadyExists, instead of taking it over.
+    /// Whether to refuse an id that is already registered, with AlreadyExists, instead of taking it over. If this client
+    /// has just dropped a registration of the id, the new one waits until that is removed.
     pub exclusive: bool,
     /// How long the call may take in total. None selects the client's request timeout.
     pub timeout: Option<Duration>,
@@ -103,7 +98,28 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
     ) -> Result<Registration> {
-        self.registering(descriptor, ttl, options, false)?.await
+        self.registering(descriptor, ttl, options, false, None)?.await
+    }
+
+    /// [`Client::register_with`] for an instance that is listed only while its health check passes.
+    ///
+    /// The first check runs before the instance is listed, and this waits for it, for at most half of the timeout. If it
+    /// has passed, the instance is registered when this returns. Otherwise the state is `Paused` until a check passes;
+    /// one request then shows whether the instance could be registered, so that the errors are the same in both cases.
+    ///
+    /// # Errors
+    /// Those of [`Client::register_with`]; InvalidArgument for a setting of `check`.
+    ///
+    /// # Cancel safety
+    /// That of [`Client::register`].
+    pub async fn register_checked(
+        &self,
+        descriptor: Descriptor,
+        ttl: Duration,
+        options: RegisterOptions,
+        check: HealthCheck,
+    ) -> Result<Registration> {
+        self.registering(descriptor, ttl, options, false, Some(check))?.await
     }
 
     /// [`Client::register_with`] without waiting: the instance is registered in the background, as soon as etcd answers.
@@ -120,15 +136,38 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
     ) -> Result<Registration> {
-        let (descriptor, ttl) = self.check_registration(descriptor, ttl)?;
-        Ok(Registration::begin(self.clone(), descriptor, ttl, options.exclusive, true))
+        Ok(Registration::begin(self.clone(), self.plan(descriptor, ttl, options, true, None)?, None))
     }
 
-    fn check_registration(&self, descriptor: Descriptor, ttl: Duration) -> Result<(Descriptor, Ttl)> {
-        let checked = (descriptor.check(OP)?, Ttl::new(OP, ttl, DEFAULT_REGISTRATION_TTL)?);
+    /// [`Client::register_in_background`] with a health check. The state is `Recovering` until the first check has ended.
+    ///
+    /// # Errors
+    /// Those of [`Client::register_in_background`]; InvalidArgument for a setting of `check`.
+    pub fn register_checked_in_background(
+        &self,
+        descriptor: Descriptor,
+        ttl: Duration,
+        options: RegisterOptions,
+        check: HealthCheck,
+    ) -> Result<Registration> {
+        Ok(Registration::begin(self.clone(), self.plan(descriptor, ttl, options, true, Some(&check))?, Some(check)))
+    }
+
+    /// Checks the arguments of a registration.
+    fn plan(
+        &self,
+        descriptor: Descriptor,
+        ttl: Duration,
+        RegisterOptions { exclusive, .. }: RegisterOptions,
+        background: bool,
+        check: Option<&HealthCheck>,
+    ) -> Result<Plan> {
+        let (descriptor, ttl) = (descriptor.check(OP)?, Ttl::new(OP, ttl, DEFAULT_REGISTRATION_TTL)?);
+        check.map(|check| check.validate(OP)).transpose()?;
         self.check_open(OP)?;
-        checked.0.warn_if_unreachable();
-        Ok(checked)
+        descriptor.warn_if_unreachable();
+        let (key, value) = (self.keyspace().service(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
+        Ok(Plan { subject: Subject::Instance, key, value, ttl, exclusive, background, is_checked: check.is_some() })
     }
 
     /// [`Client::register_with`] in two steps: the arguments are checked before it returns, and the future sends the
@@ -139,25 +178,17 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
         background: bool,
+        check: Option<HealthCheck>,
     ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
-        let (descriptor, ttl) = self.check_registration(descriptor, ttl)?;
+        let plan = self.plan(descriptor, ttl, options, background, check.as_ref())?;
         let client = self.clone();
         Ok(Box::pin(async move {
-            let deadline = Deadline::after(options.timeout.unwrap_or(client.kv_client().request_timeout()));
-            let registration = Registration::begin(client, descriptor, ttl, options.exclusive, background);
-            if background {
-                return Ok(registration);
+            let registration = Registration::begin(client, plan, check);
+            if !background {
+                // If the future is dropped here, so is the registration, which removes what was written.
+                registration.publisher.established(options.timeout).await?;
             }
-            // If the future is dropped here, so is the registration, which removes what was written.
-            match stored(&registration.shared, registration.client.kv_client(), OP, 1, deadline).await {
-                Ok(()) => Ok(registration),
-                Err(error) => {
-                    // A request in flight is given up before the state changes. Then it is known whether it was sent.
-                    registration.end();
-                    registration.shared.until(|status| status.has_ended().then_some(())).await;
-                    Err(error.with_maybe_applied(registration.shared.was_sent.load(Ordering::Relaxed)))
-                }
-            }
+            Ok(registration)
         }))
     }
 }
@@ -166,65 +197,50 @@ impl Client {
 ///
 /// Dropping it deregisters in the background. A program that ends right afterwards must close its client first.
 pub struct Registration {
-    shared: Arc<Shared>,
-    deregistered: OnceLock<Result<()>>,
+    publisher: Publisher,
     /// Keeps the client alive.
-    client: Client,
+    _client: Client,
 }
 
-/// Waits until the descriptor of this version, or of a newer one, is in etcd.
-async fn stored(
-    shared: &Shared,
-    kv_client: &KvClient,
-    op: &'static str,
-    version: u64,
-    deadline: Deadline,
-) -> Result<()> {
-    if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(version))).await {
-        return outcome.map_err(|error| error.with_op(op).or_key(&shared.key));
-    }
-    let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);
-    let cause = shared.status().last_error().cloned();
-    Err(match (kv_client.transport().why_unavailable(), cause) {
-        (Some(why), _) => error.with_source(why),
-        (None, Some(cause)) => error.with_source(cause),
-        (None, None) => error.with_detail("no answer"),
-    })
+/// What was written from a descriptor can always be read.
+fn descriptor_in(value: &[u8]) -> Descriptor {
+    Descriptor::from_value(value).unwrap_or_default()
 }
 
 impl Registration {
-    fn begin(client: Client, descriptor: Descriptor, ttl: Ttl, exclusive: bool, background: bool) -> Self {
-        let key = client.keyspace().service(&descriptor.name, &descriptor.id);
-        let shared = Arc::new(Shared::new(key, client.monitor().clone(), &descriptor, background));
-        let publisher = Publisher::new(&client, shared.clone(), ttl, exclusive);
-        client.tasks().spawn_plain(Box::new(publisher).run());
-        Self { shared, deregistered: OnceLock::new(), client }
+    fn begin(client: Client, plan: Plan, check: Option<HealthCheck>) -> Self {
+        let publisher = client.publishers().start(plan);
+        if let Some(check) = check {
+            check.start(client.tasks(), &publisher);
+        }
+        Self { publisher, _client: client }
     }
 
     /// The newest descriptor, even if it is not in etcd yet.
     pub fn info(&self) -> Descriptor {
-        self.shared.status().descriptor()
+        descriptor_in(&self.publisher.value())
     }
 
     /// The full key of the instance, `{prefix}/services/{name}/{id}`.
     pub fn key(&self) -> &str {
-        &self.shared.key
+        // It was made from strings.
+        str::from_utf8(self.publisher.key()).unwrap_or_default()
     }
 
-    /// The id of the instance's current lease. It changes with each restoration.
+    /// The id of the instance's current lease. It changes with each restoration, and is 0 before the first write.
     pub fn lease_id(&self) -> i64 {
-        self.shared.status().lease.as_ref().map_or(0, Lease::id)
+        self.publisher.lease_id()
     }
 
     /// The current state. This read compares clocks itself: a process that was stopped for longer than the TTL sees
     /// `Recovering` in its first read.
     pub fn state(&self) -> RegistrationState {
-        self.shared.status().state()
+        self.publisher.state()
     }
 
     /// The changes of the state. Any number of listeners may have their own.
     pub fn changes(&self) -> RegistrationChanges {
-        RegistrationChanges::new(self.shared.clone())
+        self.publisher.changes()
     }
 
     /// Changes the address or metadata of the instance. The lease stays the same, and watchers see a modification.
@@ -244,23 +260,15 @@ impl Registration {
 
     /// [`Registration::update`] in two steps: the change is checked before it returns; the future waits until it is in
     /// etcd.
-    pub(crate) fn updating(
-        &self,
-        update: DescriptorUpdate,
-    ) -> Result<impl Future<Output = Result<()>> + Send + 'static + use<>> {
+    pub(crate) fn updating(&self, update: DescriptorUpdate) -> Result<Stored> {
         const OP: &str = "registration.update";
-        let version = self.shared.change(|status| {
-            let mut changed = status.descriptor();
+        self.publisher.update(OP, |value| {
+            let mut changed = descriptor_in(value);
             changed.address = update.address.unwrap_or(changed.address);
             changed.metadata = update.metadata.unwrap_or(changed.metadata);
             let changed = changed.check(OP)?;
             changed.warn_if_unreachable();
-            Ok::<_, Error>(status.replace(&changed))
-        })?;
-        let (shared, kv_client) = (self.shared.clone(), self.client.kv_client().clone());
-        Ok(async move {
-            let deadline = Deadline::after(kv_client.request_timeout());
-            stored(&shared, &kv_client, OP, version, deadline).await
+            Ok(changed.to_value())
         })
     }
 
@@ -282,7 +290,7 @@ impl Registration {
         self.pausing(true).await
     }
 
-    /// Ends the effect of [`Registration::pause`].
+    /// Ends the effect of [`Registration::pause`]. While a [`HealthCheck`] fails, the instance stays out of the lists.
     ///
     /// 1 request, 1 proposal; none if it is not paused. If the lease has ended meanwhile, because etcd was away for longer
     /// than the TTL, 1 more of each.
@@ -298,16 +306,10 @@ impl Registration {
         self.pausing(false).await
     }
 
-    /// [`Registration::pause`] or [`Registration::resume`] in two steps: the wish counts when it returns; the future waits
-    /// until etcd has it.
-    pub(crate) fn pausing(&self, is_paused: bool) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
-        let op = if is_paused { "registration.pause" } else { "registration.resume" };
-        let version = self.shared.change(|status| status.pause(is_paused));
-        let (shared, kv_client) = (self.shared.clone(), self.client.kv_client().clone());
-        async move {
-            let deadline = Deadline::after(kv_client.request_timeout());
-            stored(&shared, &kv_client, op, version, deadline).await
-        }
+    /// [`Registration::pause`] or [`Registration::resume`] in two steps: the change counts when it returns; the future
+    /// waits until etcd has it.
+    pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
+        self.publisher.pause(if is_paused { "registration.pause" } else { "registration.resume" }, is_paused)
     }
 
     /// Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first.
@@ -321,32 +323,7 @@ impl Registration {
     /// # Cancel safety
     /// Once the future was polled, the removal continues in the background, and another call waits for it.
     pub async fn deregister(&self) -> Result<()> {
-        const OP: &str = "registration.deregister";
-        self.end();
-        if let Some(result) = self.deregistered.get() {
-            return result.clone();
-        }
-        let deadline = Deadline::after(self.client.kv_client().request_timeout());
-        let removed = deadline.limit(self.shared.until(|status| status.removed)).await;
-        let result = || {
-            if removed.is_ok_and(|removed| removed) {
-                return Ok(());
-            }
-            let ttl = self.shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
-            let error = Error::new(ErrorKind::DeadlineExceeded, OP).with_key(&self.shared.key).with_retryable(false);
-            Err(error.with_detail(format!("etcd is away: the lease ends by itself, {ttl} s after its last renewal")))
-        };
-        self.deregistered.get_or_init(result).clone()
-    }
-
-    fn end(&self) {
-        self.shared.change(|status| status.is_ended = true);
-    }
-}
-
-impl Drop for Registration {
-    fn drop(&mut self) {
-        self.end();
+        self.publisher.remove("registration.deregister").await
     }
 }
 

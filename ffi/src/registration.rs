@@ -10,9 +10,10 @@ use gocore_etcd_core::bridge::{ForkGuarded, begun_pause, invalid};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
 use crate::args::{Handle, Input, handle, input, limit, optional_text};
+use crate::callback::events::Events;
 use crate::client::ClientShared;
 use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
-use crate::entry_point::{enter, getter};
+use crate::entry_point::{OK, enter, getter};
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::out;
 use crate::releasable::{self, ReleasableShared};
@@ -27,7 +28,7 @@ pub const GOCORE_ETCD_REGISTRATION_RECOVERING: i32 = 3;
 pub const GOCORE_ETCD_REGISTRATION_CONFLICT: i32 = 4;
 /// It was deregistered, or its client was closed. No other state follows.
 pub const GOCORE_ETCD_REGISTRATION_DEREGISTERED: i32 = 5;
-/// The owner has paused the registration: the instance is not in etcd until it is resumed.
+/// The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends.
 pub const GOCORE_ETCD_REGISTRATION_PAUSED: i32 = 6;
 
 /// A change of a registered instance.
@@ -66,6 +67,16 @@ pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descripto
 pub struct gocore_etcd_registration {
     shared: ForkGuarded<Arc<ReleasableShared<Registration>>>,
     key: CString,
+    check: ForkGuarded<Option<CheckCallbacks>>,
+}
+
+/// The callbacks of a health check. Dropping this ends them.
+pub(crate) struct CheckCallbacks(pub(crate) Arc<Events>);
+
+impl Drop for CheckCallbacks {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
 }
 
 impl Handle for gocore_etcd_registration {
@@ -76,10 +87,11 @@ impl Handle for gocore_etcd_registration {
 }
 
 impl gocore_etcd_registration {
-    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>) -> Self {
+    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>, check: Option<CheckCallbacks>) -> Self {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(registration.key()).unwrap_or_default();
-        Self { shared: ForkGuarded::new(Arc::new(ReleasableShared { held: Arc::new(registration), client })), key }
+        let shared = ForkGuarded::new(Arc::new(ReleasableShared { held: Arc::new(registration), client }));
+        Self { shared, key, check: ForkGuarded::new(check) }
     }
 }
 
@@ -231,8 +243,32 @@ pub extern "C" fn gocore_etcd_registration_deregister(
     })
 }
 
+/// Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has returned
+/// and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+///
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`;
+/// blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
+/// DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_cancel_wait(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "registration.cancel_wait";
+    enter(op, err, || {
+        handle(op, "registration", registration)?;
+        let limit = limit(op, timeout_ms)?;
+        let mut events = None;
+        getter(registration, (), |it| events = it.check.peek().as_ref().map(|check| check.0.clone()));
+        events.map_or(Ok(()), |events| events.cancel_wait(op, limit)).map(|()| OK)
+    })
+}
+
 /// Frees a registration. If the instance is still registered, it is deregistered in the background;
-/// gocore_etcd_client_close waits for that. NULL is allowed.
+/// gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
 ///
 /// Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
 /// 0.1.

@@ -7,21 +7,36 @@
 //!
 //! Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
 
-use std::ffi::c_void;
+use std::ffi::{CStr, c_char, c_void};
+use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, Limit, checked_register};
-use gocore_etcd_core::{Client, Descriptor, RegisterOptions, Registration, Result};
+use gocore_etcd_core::bridge::{CancelToken, CheckRequest, Limit, checked_register, health_check};
+use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::args::{Input, flag, handle, input, limit, milliseconds, must_be_zero};
 use crate::callback::completion::{Ready, begin};
-use crate::client::gocore_etcd_client;
+use crate::callback::events::Events;
+use crate::callback::stream::subscribe;
+use crate::callback::user_data::UserData;
+use crate::client::{ClientShared, gocore_etcd_client};
 use crate::descriptor::{self, gocore_etcd_descriptor};
 use crate::entry_point::{OK, enter};
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::out::Out;
-use crate::registration::gocore_etcd_registration;
+use crate::registration::{CheckCallbacks, gocore_etcd_registration};
 use crate::subscription::gocore_etcd_user_free;
+
+/// The size of the buffer for the reason of a failed check.
+const MAX_WHY: usize = 512;
+
+/// How long a registration that has failed waits for its running check.
+const CHECK_END_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends with
+/// NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
+pub type gocore_etcd_health_check =
+    Option<extern "C" fn(user_data: *mut c_void, why: *mut c_char, why_len: usize) -> bool>;
 
 /// Options for registering an instance.
 #[derive(Clone, Copy)]
@@ -41,6 +56,26 @@ pub struct gocore_etcd_register_options {
     pub background: i32,
     /// Must be zero.
     pub reserved_2: i32,
+    /// The instance is listed only while this check passes. The first check runs before the instance is listed. Each
+    /// change is logged with its reason. NULL: no check. Since 0.3, as all fields below.
+    ///
+    /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check has
+    /// passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the background, or
+    /// with gocore_etcd_registry_register_async.
+    pub check: gocore_etcd_health_check,
+    /// Passed to `check`.
+    pub check_user_data: *mut c_void,
+    /// Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned. May be
+    /// NULL.
+    pub check_user_free: gocore_etcd_user_free,
+    /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
+    pub check_interval_ms: i64,
+    /// A check that takes longer has failed. The next one starts only after it has returned. 0 is the interval.
+    pub check_timeout_ms: i64,
+    /// How many checks in a row must fail before a listed instance is paused. 0 is the default of 1.
+    pub check_failures: u32,
+    /// Must be zero.
+    pub reserved_3: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
@@ -48,40 +83,83 @@ unsafe impl Input for gocore_etcd_register_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
-/// The arguments of a registration.
-struct RegisterRequest {
-    descriptor: Descriptor,
-    ttl: Duration,
-    options: RegisterOptions,
-    background: bool,
+/// The options of a registration. They are read first, so that `check_user_free` runs after every other error.
+struct Options {
+    given: Option<gocore_etcd_register_options>,
+    check_user: UserData,
 }
 
-impl RegisterRequest {
-    fn read(
+/// A registration whose arguments are checked.
+struct Prepared<W> {
+    key: String,
+    work: W,
+    check: Option<CheckCallbacks>,
+}
+
+impl Options {
+    fn read(op: &'static str, options: *const gocore_etcd_register_options) -> Result<Self> {
+        let given = input(op, "options", options)?;
+        let (data, free) = given.map_or((std::ptr::null_mut(), None), |it| (it.check_user_data, it.check_user_free));
+        Ok(Self { given, check_user: UserData::new(data, free) })
+    }
+
+    fn prepare(
+        self,
         op: &'static str,
+        client: &ClientShared,
         descriptor: *const gocore_etcd_descriptor,
-        options: *const gocore_etcd_register_options,
         timeout_ms: i64,
-    ) -> Result<Self> {
-        let descriptor = descriptor::read(op, descriptor)?;
-        let (mut ttl, mut exclusive, mut background) = (Duration::ZERO, false, false);
-        if let Some(given) = input(op, "options", options)? {
+    ) -> Result<Prepared<impl Future<Output = Result<Registration>> + Send + 'static + use<>>> {
+        let descriptor: Descriptor = descriptor::read(op, descriptor)?;
+        // The core ends the call itself at the time limit, and then removes what it may have written.
+        let mut options = RegisterOptions { exclusive: false, timeout: limit(op, timeout_ms)?.for_request() };
+        let (mut ttl, mut background, mut check, mut callback) = (Duration::ZERO, false, None, None);
+        if let Some(given) = self.given {
             ttl = milliseconds(op, "options.ttl_ms", given.ttl_ms)?;
-            exclusive = flag(op, "options.exclusive", given.exclusive)?;
+            options.exclusive = flag(op, "options.exclusive", given.exclusive)?;
             background = flag(op, "options.background", given.background)?;
             must_be_zero(op, "options.reserved", given.reserved)?;
             must_be_zero(op, "options.reserved_2", given.reserved_2)?;
+            must_be_zero(op, "options.reserved_3", given.reserved_3)?;
+            let configure = check_settings(op, &given)?;
+            if let Some(function) = given.check {
+                let (core_check, requests) = health_check();
+                (check, callback) = (Some(configure(core_check)), Some((function, requests)));
+            }
         }
-        // The core ends the call itself at the time limit, and then removes what it may have written.
-        let timeout = limit(op, timeout_ms)?.for_request();
-        Ok(Self { descriptor, ttl, options: RegisterOptions { exclusive, timeout }, background })
+        let key = client.client.key(["services", &descriptor.name, &descriptor.id]);
+        let work = checked_register(&client.client, descriptor, ttl, options, background, check)?;
+        let mut check = None;
+        if let Some((function, requests)) = callback {
+            let call = move |user_data, request: Result<CheckRequest>| {
+                let Ok(request) = request else { return };
+                let mut why = [0_u8; MAX_WHY];
+                // The last byte stays NUL.
+                let passes = function(user_data, why.as_mut_ptr().cast(), MAX_WHY - 1);
+                let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
+                let why = if why.is_empty() { "it returned false".to_owned() } else { why.into_owned() };
+                request.reply(if passes { Ok(()) } else { Err(why) });
+            };
+            let keep = |events: Arc<Events>| check = Some(CheckCallbacks(events));
+            subscribe(op, client, requests, self.check_user, call, keep)?;
+        }
+        Ok(Prepared { key, work, check })
     }
 }
 
-impl RegisterRequest {
-    fn start(self, client: &Client) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
-        checked_register(client, self.descriptor, self.ttl, self.options, self.background)
-    }
+/// Returns a function that applies the settings that are not 0 to a check.
+fn check_settings(
+    op: &'static str,
+    given: &gocore_etcd_register_options,
+) -> Result<impl FnOnce(HealthCheck) -> HealthCheck + use<>> {
+    let interval = milliseconds(op, "options.check_interval_ms", given.check_interval_ms)?;
+    let timeout = milliseconds(op, "options.check_timeout_ms", given.check_timeout_ms)?;
+    let failures = given.check_failures.max(1);
+    Ok(move |check: HealthCheck| {
+        let check = if interval.is_zero() { check } else { check.interval(interval) };
+        let check = if timeout.is_zero() { check } else { check.timeout(timeout) };
+        check.failure_threshold(failures)
+    })
 }
 
 /// Registers an instance of a service and keeps it registered until gocore_etcd_registration_deregister.
@@ -107,11 +185,15 @@ pub extern "C" fn gocore_etcd_registry_register(
 ) -> gocore_etcd_status {
     let op = "registry.register";
     enter(op, err, || {
+        let options = Options::read(op, options);
         let out = Out::new(op, "registration", registration)?;
         let client = handle(op, "client", client)?;
-        let request = RegisterRequest::read(op, descriptor, options, timeout_ms)?;
-        let work = request.start(&client.client)?;
-        out.give(gocore_etcd_registration::new(client.wait(op, Limit::Never, work)?, client));
+        let Prepared { work, check, .. } = options?.prepare(op, &client, descriptor, timeout_ms)?;
+        let registered = client.wait(op, Limit::Never, work).inspect_err(|_| {
+            // The check may use local variables of the caller. If it hangs, `check_user_free` reports its end.
+            drop(check.as_ref().map(|check| check.0.cancel_wait(op, Limit::After(CHECK_END_TIMEOUT))));
+        })?;
+        out.give(gocore_etcd_registration::new(registered, client, check));
         Ok(OK)
     })
 }
@@ -149,12 +231,12 @@ pub extern "C" fn gocore_etcd_registry_register_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("registry.register_async", callback, (user_data, user_free), err, |op| {
+    let op = "registry.register_async";
+    let options = Options::read(op, options);
+    begin(op, callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let request = RegisterRequest::read(op, descriptor, options, timeout_ms)?;
-        let key = client.client.key(["services", &request.descriptor.name, &request.descriptor.id]);
-        let work = request.start(&client.client)?;
-        let limits = (Limit::Never, CancelToken::new());
-        Ok(Ready { owner: client, limits, key, writes: false, work, make: gocore_etcd_registration::new })
+        let Prepared { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
+        let make = |registration, client| gocore_etcd_registration::new(registration, client, check);
+        Ok(Ready { owner: client, limits: (Limit::Never, CancelToken::new()), key, writes: false, work, make })
     })
 }

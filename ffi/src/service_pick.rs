@@ -4,13 +4,14 @@
 
 use std::ffi::{c_char, c_void};
 
-use gocore_etcd_core::{Descriptor, PickOptions, ServiceView};
+use gocore_etcd_core::bridge::ForkGuarded;
+use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
 use crate::args::{Input, array, flag, handle, input, must_be_zero, optional_text, text};
 use crate::descriptor::{gocore_etcd_instance, gocore_etcd_metadata};
 use crate::entry_point::{OK, enter, getter};
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::Out;
+use crate::out::{self, Out};
 use crate::service_view::{self, gocore_etcd_service_view};
 
 /// Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread, during
@@ -42,6 +43,11 @@ pub struct gocore_etcd_pick_options {
     pub weighted: i32,
     /// Must be zero.
     pub reserved: i32,
+    /// Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are the
+    /// fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since 0.3.
+    pub prefer: *const gocore_etcd_metadata,
+    /// How many entries there are.
+    pub prefer_len: usize,
 }
 
 // SAFETY: repr(C), begins with the size; numbers, raw pointers and an optional function pointer.
@@ -50,7 +56,8 @@ unsafe impl Input for gocore_etcd_pick_options {
 }
 
 /// Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is the
-/// instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. It looks at every instance of the service.
+/// instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at every
+/// instance of the service.
 ///
 /// Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never waits.
 /// Errors: INVALID_ARGUMENT. Since 0.2.
@@ -65,32 +72,108 @@ pub extern "C" fn gocore_etcd_service_view_pick_with(
     enter(op, err, || {
         let out = Out::new(op, "instance", instance)?;
         let shared = handle(op, "view", view)?;
-        let Some(given) = input(op, "options", options)? else {
-            return Ok(given_if_any(out, shared.view.pick()));
-        };
-        must_be_zero(op, "options.reserved", given.reserved)?;
-        let mut options = PickOptions::new().weighted(flag(op, "options.weighted", given.weighted)?);
-        for entry in array(op, "options.metadata", given.metadata, given.metadata_len)? {
-            let key = text(op, "options.metadata.key", entry.key)?;
-            options = options.with_metadata(key, text(op, "options.metadata.value", entry.value)?);
+        if let Some(picked) = with_options(op, options, |options| shared.view.pick_with(options))? {
+            out.give(picked.into());
         }
-        if let Some(key) = optional_text(op, "options.key", given.key)? {
-            options = options.key(key);
-        }
-        let accepts =
-            |instance: &Descriptor| given.filter.is_none_or(|filter| filter(given.user_data, &instance.clone().into()));
-        if given.filter.is_some() {
-            options = options.filter(&accepts);
-        }
-        Ok(given_if_any(out, shared.view.pick_with(&options)))
+        Ok(OK)
     })
 }
 
-fn given_if_any(out: Out<gocore_etcd_instance>, picked: Option<Descriptor>) -> gocore_etcd_status {
-    if let Some(instance) = picked {
-        out.give(instance.into());
+fn with_options<T>(
+    op: &'static str,
+    options: *const gocore_etcd_pick_options,
+    pick: impl FnOnce(&PickOptions<'_>) -> T,
+) -> Result<T> {
+    let Some(given) = input(op, "options", options)? else { return Ok(pick(&PickOptions::new())) };
+    must_be_zero(op, "options.reserved", given.reserved)?;
+    let mut options = PickOptions::new().weighted(flag(op, "options.weighted", given.weighted)?);
+    for entry in array(op, "options.metadata", given.metadata, given.metadata_len)? {
+        let key = text(op, "options.metadata.key", entry.key)?;
+        options = options.with_metadata(key, text(op, "options.metadata.value", entry.value)?);
     }
-    OK
+    for entry in array(op, "options.prefer", given.prefer, given.prefer_len)? {
+        let key = text(op, "options.prefer.key", entry.key)?;
+        options = options.prefer(key, text(op, "options.prefer.value", entry.value)?);
+    }
+    if let Some(key) = optional_text(op, "options.key", given.key)? {
+        options = options.key(key);
+    }
+    let accepts =
+        |instance: &Descriptor| given.filter.is_none_or(|filter| filter(given.user_data, &instance.clone().into()));
+    if given.filter.is_some() {
+        options = options.filter(&accepts);
+    }
+    Ok(pick(&options))
+}
+
+/// A call of one instance, whose result the view takes into account.
+///
+/// Ownership: freed with gocore_etcd_service_call_free; it outlives its view. Threads: any number at once.
+pub struct gocore_etcd_service_call {
+    call: ForkGuarded<ServiceCall>,
+    instance: gocore_etcd_instance,
+}
+
+/// Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
+/// gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call, or
+/// NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+///
+/// Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
+/// Errors: INVALID_ARGUMENT. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_call(
+    view: *const gocore_etcd_service_view,
+    options: *const gocore_etcd_pick_options,
+    call: *mut *mut gocore_etcd_service_call,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "service_view.call";
+    enter(op, err, || {
+        let out = Out::new(op, "call", call)?;
+        let shared = handle(op, "view", view)?;
+        if let Some(call) = with_options(op, options, |options| shared.view.call(options))? {
+            let instance = call.instance().clone().into();
+            out.give(gocore_etcd_service_call { call: ForkGuarded::new(call), instance });
+        }
+        Ok(OK)
+    })
+}
+
+/// The instance to call.
+///
+/// Ownership: it lives as long as `call`; NULL if `call` is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_call_instance(
+    call: *const gocore_etcd_service_call,
+) -> *const gocore_etcd_instance {
+    getter(call, std::ptr::null(), |call| &raw const call.instance)
+}
+
+/// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after this
+/// call began.
+///
+/// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
+/// does nothing. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
+    getter(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
+}
+
+/// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
+///
+/// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
+/// does nothing. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_service_call) {
+    getter(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
+}
+
+/// Frees a call, which reports nothing. NULL is allowed.
+///
+/// Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_call) {
+    out::free(call);
 }
 
 /// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for 20
@@ -112,6 +195,7 @@ pub extern "C" fn gocore_etcd_service_view_report_failure(
 }
 
 /// Reports that a call of `instance` has succeeded, which ends the effect of gocore_etcd_service_view_report_failure.
+/// It does so even if the call began before the failure; gocore_etcd_service_view_call tells these cases apart.
 ///
 /// Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
 /// does nothing. Since 0.2.

@@ -19,7 +19,7 @@ enum class RegistrationState : int32_t {
     conflict = GOCORE_ETCD_REGISTRATION_CONFLICT,
     /// It was deregistered, or its client was closed. No other state follows.
     deregistered = GOCORE_ETCD_REGISTRATION_DEREGISTERED,
-    /// The owner has paused the registration: the instance is not in etcd until it is resumed.
+    /// The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends.
     paused = GOCORE_ETCD_REGISTRATION_PAUSED,
 };
 
@@ -54,9 +54,17 @@ private:
     gocore_etcd_descriptor_update plain_ = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
 };
 
+/// Waits for a running health check and frees the handle. Inside a handler, waiting fails at once.
+inline void end_registration(gocore_etcd_registration *registration) noexcept
+{
+    gocore_etcd_registration_cancel_wait(registration, GOCORE_ETCD_WAIT_FOREVER, nullptr);
+    gocore_etcd_registration_free(registration);
+}
+
 } // namespace detail
 
-/// A registered instance. The destructor deregisters it in the background.
+/// A registered instance. The destructor deregisters it in the background. It waits for a running health check, except
+/// inside a handler.
 class [[nodiscard]] Registration {
 public:
     Registration() noexcept = default;
@@ -215,7 +223,7 @@ public:
 #endif
 
 private:
-    detail::Handle<gocore_etcd_registration, gocore_etcd_registration_free> handle_;
+    detail::Handle<gocore_etcd_registration, detail::end_registration> handle_;
 };
 
 GOCORE_ETCD_END

@@ -4,6 +4,8 @@
 
 #include "registration.hpp"
 
+#include <functional>
+
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
@@ -19,14 +21,50 @@ struct RegisterOptions {
     bool background = false;
 };
 
+/// A health check. The instance is listed only while it passes. The first check runs before the instance is listed, and
+/// each change is logged with its reason.
+struct HealthCheck {
+    /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It runs
+    /// like any handler, and may block. Empty: no check.
+    std::function<bool()> check = {};
+    /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
+    Milliseconds interval{0};
+    /// A check that takes longer has failed. The next one starts only after it has returned. 0 is the interval.
+    Milliseconds timeout{0};
+    /// How many checks in a row must fail before a listed instance is paused.
+    uint32_t failure_threshold = 1;
+};
+
 namespace detail {
 
-inline gocore_etcd_register_options plain(const RegisterOptions &options) noexcept
+inline bool run_check(void *function, char *why, size_t why_len) noexcept
+{
+    bool passes = false;
+    const Error thrown = caught(GOCORE_ETCD_STATUS_INTERNAL, "it", [&] {
+        passes = UserData<std::function<bool()>>::of(function)();
+        return Error();
+    });
+    if (thrown)
+        std::snprintf(why, why_len, "%s", thrown.what());
+    return passes;
+}
+
+/// The options as a struct of C. It owns a copy of the check's function, so it must be passed to the library.
+inline gocore_etcd_register_options plain(const RegisterOptions &options, const HealthCheck &health)
 {
     gocore_etcd_register_options plain = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
     plain.ttl_ms = options.ttl.count();
     plain.exclusive = options.exclusive ? 1 : 0;
     plain.background = options.background ? 1 : 0;
+    plain.check_interval_ms = health.interval.count();
+    plain.check_timeout_ms = health.timeout.count();
+    plain.check_failures = health.failure_threshold;
+    if (health.check) {
+        using Data = UserData<const std::function<bool()> &>;
+        plain.check = run_check;
+        plain.check_user_data = Data::make(health.check);
+        plain.check_user_free = Data::free;
+    }
     return plain;
 }
 
@@ -36,39 +74,60 @@ inline gocore_etcd_register_options plain(const RegisterOptions &options) noexce
 template <typename Client> class WithRegistry {
 public:
     /// Registers an instance and keeps it registered until Registration::deregister. Empty on an error.
+    ///
+    /// Unless `options.background` is set, it waits for the first health check, for at most half of its timeout. If no
+    /// check has passed by then, the state is `paused`.
     [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
                                                                const RegisterOptions &options,
-                                                               Error &error) const noexcept
+                                                               const HealthCheck &health, Error &error) const noexcept
     {
-        const gocore_etcd_register_options given = detail::plain(options);
         return detail::contained(error, [&] {
             gocore_etcd_registration *registration = nullptr;
             const detail::PlainDescriptor plain(descriptor, error);
-            if (!error)
+            if (!error) {
+                const gocore_etcd_register_options given = detail::plain(options, health);
                 gocore_etcd_registry_register(client(), plain.get(), &given, options.timeout.for_request(),
                                               &registration, detail::Slot(error));
+            }
             return detail::taken_as<Registration>(registration);
         });
     }
     /// As register_service, without blocking. `handler(std::optional<Registration>, Error)` runs exactly once with the
     /// result, possibly before this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler,
-                                Error &error) const noexcept
+    bool register_service_async(const Descriptor &descriptor, const RegisterOptions &options, const HealthCheck &health,
+                                Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_register_options given = detail::plain(options);
         return detail::contained(error, [&] {
             const detail::PlainDescriptor plain(descriptor, error);
+            if (error)
+                return false;
+            const gocore_etcd_register_options given = detail::plain(options, health);
+            // Frees the check's function if there is no memory for the handler.
+            std::unique_ptr<void, gocore_etcd_user_free> unsent(given.check_user_data, given.check_user_free);
             const auto start = [&](auto... callback) {
+                static_cast<void>(unsent.release());
                 return gocore_etcd_registry_register_async(client(), plain.get(), &given, options.timeout.for_request(),
                                                            callback..., detail::Slot(error));
             };
-            return !error && detail::completed<Registration, gocore_etcd_registration>(std::forward<Handler>(handler),
-                                                                                       error, start);
+            return detail::completed<Registration, gocore_etcd_registration>(std::forward<Handler>(handler), error,
+                                                                             start);
         });
     }
 
     // The same calls with default arguments.
+    [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
+                                                               const RegisterOptions &options,
+                                                               Error &error) const noexcept
+    {
+        return register_service(descriptor, options, HealthCheck(), error);
+    }
+    template <typename Handler>
+    bool register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler,
+                                Error &error) const noexcept
+    {
+        return register_service_async(descriptor, options, HealthCheck(), std::forward<Handler>(handler), error);
+    }
     [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
                                                                Error &error) const noexcept
     {
@@ -79,6 +138,19 @@ public:
     Registration register_service(const Descriptor &descriptor, const RegisterOptions &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return register_service(descriptor, options, error); });
+    }
+    Registration register_service(const Descriptor &descriptor, const RegisterOptions &options,
+                                  const HealthCheck &health) const
+    {
+        return *detail::thrown([&](Error &error) { return register_service(descriptor, options, health, error); });
+    }
+    template <typename Handler>
+    void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, const HealthCheck &health,
+                                Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return register_service_async(descriptor, options, health, std::forward<Handler>(handler), error);
+        });
     }
     template <typename Handler>
     void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler) const

@@ -38,10 +38,13 @@ struct PickOptions {
 namespace detail {
 
 /// PickOptions as a struct of C. It borrows the texts and the filter, and sets `error` if a text contains NUL.
-class PlainPickOptions {
+class GOCORE_ETCD_CHANGED PlainPickOptions {
 public:
-    PlainPickOptions(const PickOptions &options, Error &error) : metadata_(options.metadata, error)
+    PlainPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
+        : metadata_(options.metadata, error), prefer_(prefer, error)
     {
+        plain_.prefer = prefer_.data();
+        plain_.prefer_len = prefer_.size();
         plain_.metadata = metadata_.data();
         plain_.metadata_len = metadata_.size();
         if (options.filter) {
@@ -64,11 +67,33 @@ private:
         return accepted;
     }
 
-    PlainMetadata metadata_;
+    PlainMetadata metadata_, prefer_;
     gocore_etcd_pick_options plain_ = GOCORE_ETCD_PICK_OPTIONS_INIT;
 };
 
 } // namespace detail
+
+/// A call of one instance, whose result the view takes into account. The destructor reports nothing.
+class [[nodiscard]] ServiceCall {
+public:
+    /// Takes ownership of a handle of the C interface.
+    explicit ServiceCall(gocore_etcd_service_call *handle)
+        : handle_(handle), instance_(detail::descriptor_of(gocore_etcd_service_call_instance(handle)))
+    {
+    }
+
+    /// The instance to call.
+    const Descriptor &instance() const noexcept { return instance_; }
+    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
+    /// this call began.
+    void succeeded() const noexcept { gocore_etcd_service_call_succeeded(handle_.get()); }
+    /// Reports that the call has failed, as ServiceView::report_failure does.
+    void failed() const noexcept { gocore_etcd_service_call_failed(handle_.get()); }
+
+private:
+    detail::Handle<gocore_etcd_service_call, gocore_etcd_service_call_free> handle_;
+    Descriptor instance_;
+};
 
 /// A live list of the instances of a service. It is kept up to date in the background, and reading it needs no request.
 /// While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep calling
@@ -106,16 +131,32 @@ public:
             return taken(instance);
         });
     }
-    /// As pick, with options. Empty if no instance is accepted, and on an error. It looks at every instance.
-    std::optional<Descriptor> pick_with(const PickOptions &options, Error &error) const noexcept
+    /// As pick, with options. Empty if no instance is accepted, and on an error. With a key or a filter, it looks at every
+    /// instance.
+    ///
+    /// It prefers the instances whose metadata has all entries of `prefer`. The others are the fallback: they are chosen
+    /// while no preferred one is listed, or all of those are avoided.
+    std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer, Error &error) const noexcept
     {
         return detail::contained(error, [&]() -> std::optional<Descriptor> {
-            const detail::PlainPickOptions plain(options, error);
+            const detail::PlainPickOptions plain(options, prefer, error);
             if (error)
                 return std::nullopt;
             gocore_etcd_instance *instance = nullptr;
             gocore_etcd_service_view_pick_with(handle_.get(), plain.get(), &instance, detail::Slot(error));
             return taken(instance);
+        });
+    }
+    /// Picks an instance as pick_with does, for a call whose result is reported.
+    [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options, const Metadata &prefer,
+                                                  Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            const detail::PlainPickOptions plain(options, prefer, error);
+            gocore_etcd_service_call *begun = nullptr;
+            if (!error)
+                gocore_etcd_service_view_call(handle_.get(), plain.get(), &begun, detail::Slot(error));
+            return begun == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, begun);
         });
     }
     /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid it
@@ -126,7 +167,8 @@ public:
     {
         report(instance, gocore_etcd_service_view_report_failure);
     }
-    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure.
+    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure. It does so even if the
+    /// call began before the failure; ServiceCall tells these cases apart.
     void report_success(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_success);
@@ -156,6 +198,15 @@ public:
     }
 
     // The same calls with default arguments.
+    std::optional<Descriptor> pick_with(const PickOptions &options, Error &error) const noexcept
+    {
+        return pick_with(options, Metadata(), error);
+    }
+    [[nodiscard]] std::optional<ServiceCall> call(Error &error) const noexcept { return call({}, Metadata(), error); }
+    [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options, Error &error) const noexcept
+    {
+        return call(options, Metadata(), error);
+    }
     bool wait_synced(Error &error) const noexcept { return wait_synced(0, {}, nullptr, error); }
     bool wait_synced(size_t min_instances, Error &error) const noexcept
     {
@@ -178,6 +229,14 @@ public:
     std::optional<Descriptor> pick_with(const PickOptions &options) const
     {
         return detail::thrown([&](Error &error) { return pick_with(options, error); });
+    }
+    std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer) const
+    {
+        return detail::thrown([&](Error &error) { return pick_with(options, prefer, error); });
+    }
+    [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options = {}, const Metadata &prefer = {}) const
+    {
+        return detail::thrown([&](Error &error) { return call(options, prefer, error); });
     }
     void wait_synced(size_t min_instances = 0, Timeout timeout = {}, const CancelToken *cancel = nullptr) const
     {

@@ -1,66 +1,72 @@
-"""The health check of a registration: while it fails, the instance is out of the lists of others."""
+"""Runs the function of a health check. The core decides when, and what its result means."""
 
 from __future__ import annotations
 
-import logging
-from functools import partial
-from time import monotonic_ns
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from . import _native
-from ._call import nothing
+from ._call import same
+from ._errors import invalid
 from ._events import Events
 from ._handlers import Subscription, decision
-from ._log import say
-from ._threads import RLock
+from ._time import Seconds, nanoseconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
-    from ._calls.registry import RegistrationBase
+    from ._calls.client import ClientBase
+    from ._handlers import Runner
+
+OP: Final = "registry.register"
+MAX_FAILURES: Final = 2**32 - 1
 
 
 class HealthCheck:
-    """Calls a function every few seconds, and pauses the registration while it fails or does not return."""
+    """The checked arguments of a health check."""
 
-    def __init__(self, registration: RegistrationBase, interval: int, check: Callable[[], object]) -> None:
-        self._registration = registration
-        self._interval = interval
+    def __init__(
+        self, check: Callable[[], object] | None, interval: Seconds, timeout: Seconds | None, failures: int
+    ) -> None:
+        if not (check is None or callable(check)):
+            raise TypeError(f"check must be callable, not {type(check).__name__}")
+        if not isinstance(failures, int):
+            raise TypeError(f"check_failures must be int, not {type(failures).__name__}")
         self._check = check
-        self._began: int | None = None
-        # Without it, `watch` could replace the result of a call that has ended meanwhile.
-        self._lock = RLock()
+        self._interval = nanoseconds(OP, "check_interval", interval)
+        self._timeout = self._interval if timeout is None else nanoseconds(OP, "check_timeout", timeout)
+        self._failures = min(failures, MAX_FAILURES)
+        values = {"check_interval": self._interval, "check_timeout": self._timeout, "check_failures": failures}
+        for argument, value in values.items():
+            if value <= 0:
+                raise invalid(OP, argument, "must be more than 0")
 
-    def start(self) -> None:
-        """Start calling the function. This ends with the registration."""
-        registration, native = self._registration, self._registration._native  # noqa: SLF001
-        for handler in (self.run, self.watch):
-            due = partial(_native.registration_checks, native, self._interval)
-            events = Events(registration._client, "registration.check", due, nothing)  # noqa: SLF001
-            Subscription(events, handler, registration._runner()).begin()  # noqa: SLF001
+    def start(self, client: ClientBase, runner: Runner) -> _native.HealthCheck | None:
+        """Answer the requests of a new native check until that is dropped. Return None if there is no function."""
+        if self._check is None:
+            return None
+        connected = client._connected(OP)  # noqa: SLF001
+        check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
+        Subscription(Events(client, "registration.check", lambda: requests, same), self._run, runner).begin()
+        return check
 
-    def run(self, _: None) -> Coroutine[None, None, None] | None:
-        """Call the function, and apply its result."""
-        self._began = monotonic_ns()
+    def _call(self) -> object:
+        return self._check is None or self._check()
+
+    def _run(self, request: _native.CheckRequest) -> Coroutine[None, None, None] | None:
         try:
-            healthy = bool(decision(self._check()))
-        except Exception:  # noqa: BLE001
-            healthy = self._raised()
-        self._done(healthy=healthy)
+            request.reply(failure_of(self._call()))
+        except Exception as error:  # noqa: BLE001
+            request.reply(raised(error))
         return None
 
-    def watch(self, _: None) -> None:
-        """Pause the registration if the function has not returned for a whole interval."""
-        with self._lock:
-            began = self._began
-            if began is not None and monotonic_ns() - began >= self._interval:
-                self._registration._native.set_healthy(False)  # noqa: SLF001
 
-    def _raised(self) -> bool:
-        say(logging.WARNING, "the health check of a registration raised", trace=True)
-        return False
+def failure_of(result: object) -> str | None:
+    """Return why this result is a failure; None if it is none."""
+    if decision(result):
+        return None
+    return f"it returned {result if result is None or result is False else 'a false value'}"
 
-    def _done(self, *, healthy: bool) -> None:
-        with self._lock:
-            self._began = None
-            self._registration._native.set_healthy(healthy)  # noqa: SLF001
+
+def raised(error: Exception) -> str:
+    """Describe an exception of the function. The core removes credentials."""
+    return f"it raised {type(error).__name__}: {error}".encode(errors="replace").decode()

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 import errno
+import logging
 import sys
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ._errors import EtcdError, UnavailableError
+from ._handlers import decision
+from ._log import say
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
     from types import TracebackType
 
+    from . import _native
     from ._calls.discovery import ServiceViewBase
     from ._registry import Descriptor
+
+FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | Callable[[Any], object]
+"""Which exceptions are failures of an instance, besides connection errors and timeouts."""
 
 UNREACHABLE: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
 """Errors of the network for which Python has no ConnectionError."""
@@ -31,32 +39,44 @@ FAILURES: Final = {
 class ServiceCall:
     """A call of one instance, for ``with`` and ``async with``. Created by ``ServiceView.call()``."""
 
-    def __init__(self, view: ServiceViewBase, pick: Callable[[], Descriptor | None]) -> None:
+    def __init__(
+        self, view: ServiceViewBase, begin: Callable[[], _native.ServiceCall | None], failure_if: FailureRule | None
+    ) -> None:
         self._view = view
-        self._pick = pick
-        self._instance: Descriptor | None = None
+        self._begin = begin
+        self._rule = None if failure_if is None else as_function(failure_if)
+        self._call: _native.ServiceCall | None = None
         self._earlier: BaseException | None = None
 
     def __enter__(self) -> Descriptor:
         self._earlier = sys.exception()
-        self._instance = self._pick()
-        if self._instance is None:
+        self._call = self._begin()
+        if self._call is None:
             op, key = "discovery.call", self._view._native.key  # noqa: SLF001
             message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
             raise UnavailableError(message, op=op, key=key, retryable=True)
-        return self._instance
+        return self._call.instance()
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        instance, self._instance = self._instance, None
+        call, self._call = self._call, None
         earlier, self._earlier = self._earlier, None
-        if instance is None:
+        if call is None:
             return
         if error is None:
-            self._view.report_success(instance)
-        elif any(map(is_failure, causes(error, earlier))):
-            self._view.report_failure(instance)
+            call.report(succeeded=True)
+        elif any(map(is_failure, causes(error, earlier))) or self._breaks_rule(error):
+            call.report(succeeded=False)
+
+    def _breaks_rule(self, error: BaseException) -> bool:
+        if self._rule is None or not isinstance(error, Exception):
+            return False
+        try:
+            return bool(decision(self._rule(error)))
+        except Exception:  # noqa: BLE001 - it must not replace the exception of the block
+            say(logging.ERROR, "failure_if of a call raised", trace=True)
+            return False
 
     async def __aenter__(self) -> Descriptor:
         return self.__enter__()
@@ -65,6 +85,16 @@ class ServiceCall:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.__exit__(kind, error, trace)
+
+
+def as_function(rule: FailureRule) -> Callable[[Exception], object]:
+    """Check a rule, and return it as a function."""
+    if callable(rule) and not isinstance(rule, type):
+        return rule
+    classes = rule if isinstance(rule, tuple) else (rule,)
+    if not all(isinstance(each, type) and issubclass(each, Exception) for each in classes):
+        raise TypeError(f"failure_if must be a function, a class of exceptions or a tuple of them, not {rule!r}")
+    return lambda error: isinstance(error, classes)
 
 
 def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:

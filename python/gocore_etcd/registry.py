@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from . import _lazy
 from ._call import run_sync
 from ._calls import registry as calls
 from ._calls.client import ClientBase
-from ._handlers import is_async
+from ._handlers import IN_THREAD, is_async
 from ._releasable import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 
@@ -110,6 +111,8 @@ class WithRegistry(ClientBase):
         background: bool = False,
         check: Callable[[], object] | None = None,
         check_interval: Seconds = 5,
+        check_timeout: Seconds | None = None,
+        check_failures: int = 1,
         timeout: Timeout = DEFAULT,
     ) -> Registration:
         """Register an instance of a service, and keep it registered.
@@ -126,9 +129,13 @@ class WithRegistry(ClientBase):
                 registration takes over the id.
             background: return at once, without waiting for etcd. The instance is registered as soon as etcd answers.
                 Its state is RECOVERING until then, and ``timeout`` is ignored.
-            check: a health check, called at once and then every few seconds on a daemon thread. While it returns a
-                false value, raises, or has not returned for ``check_interval``, the registration is paused.
+            check: a health check, called on a daemon thread. It fails if it returns a false value, raises, or does not
+                return in time. The instance is listed only while it passes, and each change is logged with its reason.
+                This call waits for the first check, for at most half of ``timeout``. Unless that has passed, the state
+                is PAUSED.
             check_interval: how many seconds pass between two calls of ``check``.
+            check_timeout: how many seconds a call of ``check`` may take; by default ``check_interval``.
+            check_failures: how many checks in a row must fail before a listed instance is paused.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
@@ -140,11 +147,10 @@ class WithRegistry(ClientBase):
         interrupts it, whatever was written is removed from etcd.
 
         """
-        interval = calls.check_interval(check, check_interval)
+        health = _lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: one that is async is for gocore_etcd.aio")
-        call = calls.register(self, Registration, descriptor, ttl, exclusive, background, timeout)
-        registration = calls.keep(run_sync(call))
-        if check is not None:
-            _lazy.health_check.HealthCheck(registration, interval, check).start()
-        return registration
+        start = partial(health.start, self, IN_THREAD)
+        return calls.keep(
+            run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))
+        )

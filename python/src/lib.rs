@@ -39,6 +39,7 @@ mod document;
 mod election;
 mod error;
 mod event_stream;
+mod health_check;
 mod interpreter_gate;
 mod kv;
 mod leadership;
@@ -84,6 +85,8 @@ mod _native {
     #[pymodule_export]
     use crate::event_stream::EventStream;
     #[pymodule_export]
+    use crate::health_check::{CheckRequest, HealthCheck, registry_health_check};
+    #[pymodule_export]
     use crate::kv::{kv_delete, kv_delete_with_prev, kv_get, kv_list, kv_put, kv_put_with_prev, kv_txn};
     #[pymodule_export]
     use crate::leadership::{Leadership, leadership_leader, leadership_observe, leadership_proclaim};
@@ -102,11 +105,11 @@ mod _native {
     #[pymodule_export]
     use crate::operation::Operation;
     #[pymodule_export]
-    use crate::registry::{Registration, registration_changes, registration_checks, registration_pause};
+    use crate::registry::{Registration, registration_changes, registration_pause};
     #[pymodule_export]
     use crate::registry::{registration_update, registry_register};
     #[pymodule_export]
-    use crate::service_view::{ServiceView, discovery_view, view_changes, view_wait_synced};
+    use crate::service_view::{ServiceCall, ServiceView, discovery_view, view_changes, view_wait_synced};
     #[pymodule_export]
     use crate::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot};
     #[pymodule_export]

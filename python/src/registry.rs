@@ -1,14 +1,12 @@
 //! Registers instances of services.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{StreamExt, stream};
+use futures_util::stream;
 use gocore_etcd_core::bridge::{Limit, begun_pause, checked_register};
-use gocore_etcd_core::{
-    DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState, Result,
-};
+use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -17,6 +15,7 @@ use crate::client::{Client, Connection};
 use crate::descriptor::{DescriptorArgument, descriptor};
 use crate::error::{raise, unknown};
 use crate::event_stream::EventStream;
+use crate::health_check::HealthCheck;
 use crate::operation::Operation;
 use crate::releasable::Releasable;
 
@@ -24,32 +23,12 @@ use crate::releasable::Releasable;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Registration {
     held: Releasable<CoreRegistration>,
-    pauses: Mutex<Pauses>,
-}
-
-/// Who wants the registration to be paused.
-#[derive(Default)]
-struct Pauses {
-    owner: bool,
-    health_check: bool,
 }
 
 impl Registration {
     fn new(connection: Arc<Connection>, registration: CoreRegistration) -> Self {
         let key = registration.key().to_owned();
-        Self { held: Releasable::new(connection, key, Arc::new(registration)), pauses: Mutex::default() }
-    }
-
-    /// Pauses the registration if somebody wants that, and otherwise resumes it. The wish counts when this returns; the
-    /// future waits until etcd has it.
-    fn pause(
-        &self,
-        registration: &CoreRegistration,
-        change: &dyn Fn(&mut Pauses),
-    ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
-        let mut pauses = self.pauses.lock().unwrap_or_else(PoisonError::into_inner);
-        change(&mut pauses);
-        begun_pause(registration, pauses.owner || pauses.health_check)
+        Self { held: Releasable::new(connection, key, Arc::new(registration)) }
     }
 }
 
@@ -79,15 +58,6 @@ impl Registration {
         state(py, enter(py, op, || Ok(self.held.get(op)?.state()))?)
     }
 
-    /// Applies the result of a health check, in the background.
-    fn set_healthy(&self, py: Python<'_>, healthy: bool) -> PyResult<()> {
-        let op = "registration.check";
-        enter(py, op, || {
-            drop(self.pause(self.held.get(op)?, &|pauses| pauses.health_check = !healthy));
-            Ok(())
-        })
-    }
-
     /// Starts deregistering; the answer is None.
     fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
         let call = Call::write("registration.deregister", limit);
@@ -104,13 +74,15 @@ pub(crate) fn registry_register(
     info: DescriptorArgument,
     ttl: u64,
     flags: (bool, bool),
+    check: Option<&HealthCheck>,
 ) -> PyResult<Operation> {
     let (op, (exclusive, background)) = ("registry.register", flags);
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
         // The core applies the limit itself. If it passes, the error tells what has prevented the registration.
         let options = RegisterOptions { exclusive, timeout: limit_of(limit).for_request() };
-        let work = checked_register(&owner.client, info.into(), Duration::from_nanos(ttl), options, background)?;
+        let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
+        let work = checked_register(&owner.client, info.into(), ttl, options, background, check)?;
         let call = Call { op, key: b"", writes: true, limit: Limit::Never };
         client.begin(call, |_| work, |py, registration| Registration::new(owner, registration).into_py_any(py))
     })
@@ -141,25 +113,8 @@ pub(crate) fn registration_pause(
     is_paused: bool,
 ) -> PyResult<Operation> {
     let op = if is_paused { "registration.pause" } else { "registration.resume" };
-    let pause = |core: Arc<CoreRegistration>| registration.pause(&core, &|pauses| pauses.owner = is_paused);
+    let pause = |core: Arc<CoreRegistration>| begun_pause(&core, is_paused);
     enter(py, op, || registration.held.begin(Call::write(op, limit), pause, |py, ()| Ok(py.None())))
-}
-
-/// Yields None at once, and then every `interval` nanoseconds, counted from when the consumer asks again, until the
-/// registration ends.
-#[pyfunction]
-pub(crate) fn registration_checks(py: Python<'_>, registration: &Registration, interval: u64) -> PyResult<EventStream> {
-    let op = "registration.check";
-    enter(py, op, || {
-        let mut changes = registration.held.get(op)?.changes();
-        let ended = async move { while changes.next().await.is_some() {} };
-        let due = stream::unfold(Duration::ZERO, move |pause| async move {
-            tokio::time::sleep(pause).await;
-            Some((Ok(()), Duration::from_nanos(interval)))
-        });
-        let checks = due.take_until(ended);
-        Ok(EventStream::new(&registration.held.connection(op)?.runtime, op, checks, |py, ()| Ok(py.None())))
-    })
 }
 
 /// The name of the present state, then of each new one. The stream does not keep the registration alive.

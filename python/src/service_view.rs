@@ -53,15 +53,16 @@ impl ServiceView {
         self.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
     }
 
-    /// Only instances whose metadata has all the entries `metadata`, and for which `filter` returns a true value.
-    fn pick_with(
+    /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return a
+    /// true value for it.
+    fn call(
         &self,
         py: Python<'_>,
-        metadata: BTreeMap<String, String>,
+        metadata: (BTreeMap<String, String>, BTreeMap<String, String>),
         filter: Option<&Bound<'_, PyAny>>,
         key: Option<&str>,
         weighted: bool,
-    ) -> PyResult<Option<Py<PyAny>>> {
+    ) -> PyResult<Option<ServiceCall>> {
         let raised = Cell::new(None);
         let accepts = |instance: &Descriptor| {
             let accepts =
@@ -75,16 +76,18 @@ impl ServiceView {
             raised.set(error);
             accepted
         };
-        let mut options = PickOptions::new().filter(&accepts).weighted(weighted);
-        for (key, value) in &metadata {
-            options = options.with_metadata(key, value);
+        let mut options = PickOptions::new().weighted(weighted);
+        options = metadata.0.iter().fold(options, |options, (key, value)| options.with_metadata(key, value));
+        options = metadata.1.iter().fold(options, |options, (key, value)| options.prefer(key, value));
+        if filter.is_some() {
+            options = options.filter(&accepts);
         }
         if let Some(key) = key {
             options = options.key(key);
         }
-        let picked = self.view(py)?.pick_with(&options);
+        let call = self.view(py)?.call(&options);
         raised.take().map_or(Ok(()), Err)?;
-        picked.map(|picked| descriptor(py, picked)).transpose()
+        Ok(call.map(|call| ServiceCall(ForkGuarded::new(call))))
     }
 
     /// Reports whether a call of an instance has succeeded. A closed view needs no reports, and the call may have
@@ -122,6 +125,23 @@ impl ServiceView {
             inner.closed.cancel();
             drop(view);
         }
+    }
+}
+
+/// A call of one instance.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ServiceCall(ForkGuarded<gocore_etcd_core::ServiceCall>);
+
+#[pymethods]
+impl ServiceCall {
+    fn instance(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        descriptor(py, self.0.peek().instance().clone())
+    }
+
+    /// Does nothing in a forked child, where the view belongs to the parent.
+    fn report(&self, succeeded: bool) {
+        let Ok(call) = self.0.get(OP) else { return };
+        if succeeded { call.succeeded() } else { call.failed() }
     }
 }
 

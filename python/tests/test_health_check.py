@@ -4,12 +4,12 @@ import asyncio
 import itertools
 import threading
 import time
-import types
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from driving import each_api
-from gocore_etcd import Descriptor, InvalidArgumentError, RegistrationState, _health_check
+from gocore_etcd import Descriptor, InvalidArgumentError, RegistrationState
 
 
 async def asynchronous():
@@ -28,7 +28,7 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
         next(calls)
         return health[0]()
 
-    registration = client.register(INSTANCE, check=check, check_interval=0.05)
+    registration = client.register(INSTANCE, check=check, check_interval=0.05, check_timeout=0.5)
     until(lambda: registration.state is RegistrationState.PAUSED)
     returns.set()
     until(lambda: registration.state is RegistrationState.REGISTERED)
@@ -59,24 +59,61 @@ def test_a_health_check_in_asyncio_may_be_a_plain_function(run):
     run(story)
 
 
-def test_a_late_check_does_not_replace_a_newer_result(monkeypatch):
-    results = []
-    native = types.SimpleNamespace(set_healthy=results.append)
-    check = _health_check.HealthCheck(types.SimpleNamespace(_native=native), 0, lambda: True)
-    check._began = 0
-    ending = threading.Thread(target=check.run, args=(None,))
+@each_api
+def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, other, caplog, until):
+    seen = []
 
-    def clock():
-        if threading.current_thread() is not ending:
-            # The function returns while `watch` decides. Without the lock, its result would be applied now.
-            ending.start()
-            ending.join(0.1)
-        return 1
+    def check():
+        seen.append(other_thread.submit(other.discover, "billing").result())
+        if len(seen) == 1:
+            raise ConnectionError("no postgres://app:s3cret@db/billing")
+        return True
 
-    monkeypatch.setattr(_health_check, "monotonic_ns", clock)
-    check.watch(None)
-    ending.join()
-    assert results == [False, True]
+    with ThreadPoolExecutor() as other_thread:
+        with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
+            assert (registration.state, other.discover("billing")) == (RegistrationState.PAUSED, [])
+        until(lambda: "it raised ConnectionError: no postgres://***@db/billing" in caplog.text)
+        assert "s3cret" not in caplog.text
+        with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
+            assert (registration.state, other.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
+    assert seen == [[], []]
+
+
+def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):
+    async def story(client):
+        blocks, paused = threading.Event(), asyncio.Event()
+
+        def check():
+            while blocks.is_set() and thread.submit(other.discover, "billing").result():
+                time.sleep(0.01)
+            if blocks.is_set():
+                paused.set()
+            return True
+
+        with ThreadPoolExecutor() as thread:
+            async with client.register(INSTANCE, check=check, check_interval=0.01, check_timeout=0.5) as registration:
+                while registration.state is not RegistrationState.REGISTERED:  # noqa: ASYNC110
+                    await asyncio.sleep(0.01)
+                blocks.set()
+                await paused.wait()
+                blocks.clear()
+
+    run(story)
+
+
+def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(run):
+    async def story(client):
+        calls, states = itertools.count(), asyncio.Queue()
+
+        async def check():
+            return next(calls) > 0 or await asyncio.Event().wait()
+
+        async with client.register(INSTANCE, check=check, check_interval=0.1) as registration:
+            registration.on_state(states.put)
+            while await states.get() is not RegistrationState.REGISTERED:
+                pass
+
+    run(story)
 
 
 def test_what_cannot_be_a_health_check_is_refused(client):
@@ -95,6 +132,7 @@ def test_what_cannot_be_a_health_check_is_refused(client):
     ]:
         with pytest.raises(TypeError, match=named):
             client.register(INSTANCE, **arguments)
-    with pytest.raises(InvalidArgumentError, match="check_interval"):
-        client.register(INSTANCE, check=list, check_interval=0)
+    for argument in ("check_interval", "check_timeout", "check_failures"):
+        with pytest.raises(InvalidArgumentError, match=argument):
+            client.register(INSTANCE, check=list, **{argument: 0})
     assert client.discover("billing") == []

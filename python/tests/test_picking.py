@@ -74,6 +74,42 @@ def test_a_call_reports_whether_the_instance_could_be_reached(view, three):
     assert shares(6, view.pick) == {"1": 2, "2": 2, "3": 2}
 
 
+def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view, three):
+    with view.call(where={"zone": "b"}), pytest.raises(ConnectionResetError), view.call(where={"zone": "b"}):
+        raise ConnectionResetError
+    with view.call(where={"weight": "3"}) as picked:
+        view.report_failure(picked)
+    assert shares(6, view.pick) == {"1": 6}
+
+
+def test_preferred_instances_are_picked_until_they_are_avoided(view, three):
+    assert shares(6, lambda: view.pick(prefer={"zone": "b"})) == {"3": 6}
+    with pytest.raises(TimeoutError), view.call(prefer={"zone": "b"}):
+        raise TimeoutError
+    assert shares(6, lambda: view.pick(prefer={"zone": "b"})) == {"1": 3, "2": 3}
+    with pytest.raises(TypeError, match="prefer"):
+        view.pick(prefer="b")
+
+
+@pytest.mark.parametrize(
+    ("rule", "error", "is_avoided"),
+    [
+        (lambda error: error.args == (503,), ValueError(503), True),
+        (lambda error: error.args == (503,), ValueError(404), False),
+        (lambda error: error.args == (503,), ConnectionResetError(), True),
+        (lambda error: error.status == 503, ValueError(503), False),
+        (LookupError, KeyError(), True),
+        ((LookupError, OSError), ValueError(), False),
+    ],
+)
+def test_the_caller_adds_a_rule_for_failures(view, three, rule, error, is_avoided):
+    with pytest.raises(type(error)), view.call(where={"zone": "b"}, failure_if=rule):
+        raise error
+    assert (three[2].id not in shares(6, view.pick)) == is_avoided
+    with pytest.raises(TypeError, match="failure_if"):
+        view.call(failure_if=503)
+
+
 def wrapped(error, cause):
     error.__cause__ = cause
     return error

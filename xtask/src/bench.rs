@@ -3,6 +3,7 @@
 //! - [`measure`]: measures the compared clients in turns, so that disturbances of the machine affect all alike
 //! - [`work`]: the measured operations, for this library and for the plain client
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
+//! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`surfaces`]: the same operations through C and Python, and through other Python packages
 //! - [`player`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package, for `--go`
@@ -14,6 +15,7 @@ mod hand_over;
 mod measure;
 mod player;
 mod report;
+mod scaling;
 mod surfaces;
 mod work;
 
@@ -128,10 +130,15 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report, String> {
         true => Vec::new(),
         false => surfaces::measure(&endpoint, &ours, &plain, time).await?,
     };
+    // Last, because it leaves many keys in etcd.
+    let scalings = match options.surfaces_only {
+        true => Vec::new(),
+        false => scaling::measure(&ours, time).await?,
+    };
     for client in [&ours, &other] {
         client.close().await.map_err(|error| error.to_string())?;
     }
-    Ok(Report { etcd: etcd.to_string(), time, rows, surfaces })
+    Ok(Report { etcd: etcd.to_string(), time, rows, scalings, surfaces })
 }
 
 /// The measurements in Rust, compared with the plain client.

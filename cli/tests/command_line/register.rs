@@ -85,3 +85,54 @@ async fn a_checked_command_gets_signals_while_etcd_does_not_answer() {
     assert_eq!(job.ended().await.code(), Some(3));
     until_registered(&shell, 0).await;
 }
+
+#[tokio::test]
+async fn a_port_and_a_command_are_checked_and_each_change_is_printed_with_its_reason() {
+    let shell = Shell::open().await;
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("check");
+    let set = |script: &str| {
+        std::fs::write(file.with_extension("new"), script).unwrap();
+        std::fs::rename(file.with_extension("new"), &file).unwrap();
+    };
+    set("echo 'no postgres://app:s3cret@db' >&2; exit 3");
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (url, command) = (format!("tcp://{}", listener.local_addr().unwrap()), format!(". {}", file.display()));
+    let server = tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+    let check = ["--check", &url, "--check-command", &command, "--check-interval", "50ms", "--check-failures", "1"];
+    let mut job =
+        shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
+    let mut until_printed = async |wanted: &str| loop {
+        let message = job.message().await;
+        assert!(message.starts_with("gocore-etcd: ") && !message.contains("s3cret"), "{message}");
+        if message.contains(wanted) {
+            break;
+        }
+    };
+    until_printed("--check-command failed (exit status: 3)").await;
+    assert!(shell.client.discover("api").await.unwrap().instances.is_empty());
+    set("true");
+    until_printed("passes").await;
+    until_registered(&shell, 1).await;
+    set("sleep 1000 | cat");
+    until_printed("no result within 2s").await;
+    until_registered(&shell, 0).await;
+    server.abort();
+    until_printed(&format!("{url}/ failed: ")).await;
+}
+
+#[tokio::test]
+async fn an_https_check_verifies_the_server() {
+    let (shell, pki) = (Shell::open().await, gocore_etcd_tests::Pki::new());
+    let checked = gocore_etcd_tests::Server::start(gocore_etcd_tests::ServerOptions::new().tls(&pki)).await;
+    let url = format!("{}/version?token=s3cret", checked.endpoint());
+    let start = |ca: &std::path::Path| {
+        let check = ["--check", &url, "--check-cacert", ca.to_str().unwrap(), "--check-timeout", "1m"];
+        shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat())
+    };
+    let mut distrusting = start(&pki.foreign_ca.cert_file);
+    let message = distrusting.message().await;
+    assert!(message.contains("/version?*** failed: invalid peer certificate"), "{message}");
+    let _trusting = start(&pki.ca.cert_file);
+    until_registered(&shell, 1).await;
+}

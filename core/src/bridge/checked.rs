@@ -11,7 +11,7 @@ use crate::election::Leadership;
 use crate::error::Result;
 use crate::lock::Lock;
 use crate::range::{self, Range};
-use crate::registry::{DescriptorUpdate, RegisterOptions, Registration};
+use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
 use crate::txn::Txn;
 
 /// Returns the range if it is valid.
@@ -84,8 +84,9 @@ pub fn checked_register(
     ttl: Duration,
     options: RegisterOptions,
     background: bool,
+    check: Option<HealthCheck>,
 ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
-    client.registering(descriptor, ttl, options, background)
+    client.registering(descriptor, ttl, options, background, check)
 }
 
 /// [`Registration::update`]. Arguments are checked now; the future does the rest.

@@ -7,6 +7,7 @@
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `checked`: blocking calls whose arguments are checked before they start
 //! - `event_stream`: the events of a watch or an observation, for a consumer in the other language
+//! - `health_check`: a health check whose function is written in the other language
 //! - `restart_backoff`: pauses between runs that end at once
 //! - `queue`: completions for a dispatcher of the other language; bounded event buffers
 //! - `failure`: what the C library and the Python package add to an error
@@ -23,6 +24,7 @@ mod event_stream;
 mod failure;
 mod fork;
 mod guard;
+mod health_check;
 mod log;
 mod op;
 mod per_process;
@@ -40,6 +42,7 @@ pub use event_stream::{EventStream, Taken};
 pub use failure::{failed, invalid, maybe_applied, or_key, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};
 pub use guard::{guarded, panic_for_a_test};
+pub use health_check::{CheckRequest, health_check};
 pub use log::{Log, LogLevel, LogRecord};
 pub use op::{CancelToken, Limit, Operation};
 pub use per_process::PerProcess;

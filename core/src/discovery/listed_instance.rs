@@ -41,7 +41,7 @@ impl ListedInstance {
         self.descriptor
     }
 
-    pub(super) fn health(&self) -> &Health {
+    pub(super) fn health(&self) -> &Arc<Health> {
         &self.health
     }
 
@@ -75,12 +75,34 @@ impl Deref for ListedInstance {
 pub(super) struct Health {
     /// When the next call may try the instance, on the clock of [`BootTime`]. 0 if calls succeed.
     retry_at: AtomicU64,
+    /// How many failures were reported.
+    failures: AtomicU64,
 }
 
 impl Health {
     /// A call has failed. Returns whether that is new.
     pub(super) fn failed(&self, now: BootTime) -> bool {
-        self.retry_at.swap(now.plus(AVOIDED_FOR).as_nanos(), Ordering::Relaxed) == 0
+        self.failures.fetch_add(1, Ordering::SeqCst);
+        self.retry_at.swap(now.plus(AVOIDED_FOR).as_nanos(), Ordering::SeqCst) == 0
+    }
+
+    /// How many failures were reported so far. A call reads this when it begins.
+    pub(super) fn failures(&self) -> u64 {
+        self.failures.load(Ordering::SeqCst)
+    }
+
+    /// [`Health::recovered`] for a call that began after this many failures. It has no effect if there was another failure
+    /// since: the call may have had its answer before that.
+    pub(super) fn succeeded(&self, failures: u64) -> bool {
+        let retry_at = self.retry_at.load(Ordering::SeqCst);
+        retry_at != 0
+            && self.failures() == failures
+            && self.retry_at.compare_exchange(retry_at, 0, Ordering::SeqCst, Ordering::SeqCst).is_ok()
+    }
+
+    /// Orders avoided instances by their last failure or try, the oldest first.
+    pub(super) fn retry_at(&self) -> u64 {
+        self.retry_at.load(Ordering::Relaxed)
     }
 
     /// A call has succeeded, or the instance was registered anew. Returns whether it was avoided until now.

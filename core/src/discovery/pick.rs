@@ -1,15 +1,13 @@
-//! Chooses the instance that the next call uses. No I/O, and no lock.
+//! Chooses the instance that the next call uses. No I/O.
 
-use std::cell::{LazyCell, RefCell};
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::HashMap;
 use std::fmt;
-use std::hash::Hasher;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, PoisonError, RwLock};
 
-use siphasher::sip::SipHasher13;
-
+use super::candidates::Candidates;
 use super::listed_instance::ListedInstance;
+use super::turns::Turns;
 use crate::descriptor::Descriptor;
 use crate::time::BootTime;
 
@@ -29,6 +27,7 @@ use crate::time::BootTime;
 #[derive(Clone, Default)]
 pub struct PickOptions<'a> {
     metadata: Vec<(&'a str, &'a str)>,
+    prefer: Vec<(&'a str, &'a str)>,
     filter: Option<&'a dyn Fn(&Descriptor) -> bool>,
     key: Option<&'a str>,
     weighted: bool,
@@ -43,6 +42,14 @@ impl<'a> PickOptions<'a> {
     /// Only instances whose metadata has this entry. Several entries must all match.
     pub fn with_metadata(mut self, key: &'a str, value: &'a str) -> Self {
         self.metadata.push((key, value));
+        self
+    }
+
+    /// Prefers instances whose metadata has this entry, such as those of the caller's zone. Several entries must all
+    /// match. The other instances are the fallback: they are chosen while no preferred one is listed, or all of those are
+    /// avoided.
+    pub fn prefer(mut self, key: &'a str, value: &'a str) -> Self {
+        self.prefer.push((key, value));
         self
     }
 
@@ -67,151 +74,109 @@ impl<'a> PickOptions<'a> {
         self
     }
 
-    fn accepts(&self, instance: &Descriptor) -> bool {
-        let has = |(key, value): &(&str, &str)| instance.metadata.get(*key).is_some_and(|found| found == value);
-        self.metadata.iter().all(has) && self.filter.is_none_or(|filter| filter(instance))
+    fn candidates(&self, instances: &[Arc<ListedInstance>]) -> Candidates {
+        let has_all = |instance: &Descriptor, entries: &[(&str, &str)]| {
+            entries.iter().all(|(key, value)| instance.metadata.get(*key).is_some_and(|found| found == value))
+        };
+        let accepts = |instance: &Descriptor| {
+            has_all(instance, &self.metadata) && self.filter.is_none_or(|accepts| accepts(instance))
+        };
+        Candidates::new(instances, accepts, |instance| has_all(instance, &self.prefer), self.weighted)
     }
 
-    /// The index of the chosen candidate; None if there is none.
-    fn choose(&self, candidates: &[&Arc<ListedInstance>], turns: &Turns) -> Option<usize> {
-        let weighted = self.weighted && candidates.iter().any(|instance| instance.weight() > 0.0);
-        let weight = |instance: &ListedInstance| if weighted { instance.weight() } else { 1.0 };
-        if let Some(key) = self.key {
-            // Each instance draws a number for the key, and the highest one wins (weighted rendezvous hashing).
-            let draws = candidates.iter().map(|instance| draw(key, &instance.id).ln() / weight(instance));
-            return draws.enumerate().max_by(|(_, a), (_, b)| a.total_cmp(b)).map(|(index, _)| index);
+    /// The same for options that have the same candidates. None with a filter, whose answers may change.
+    fn cache_key(&self) -> Option<Vec<u8>> {
+        if self.filter.is_some() {
+            return None;
         }
-        let turn = turns.next(candidates);
-        if !weighted {
-            return turn.checked_rem(candidates.len());
+        let mut bytes = Vec::with_capacity(64);
+        bytes.push(u8::from(self.weighted));
+        for entries in [&self.metadata, &self.prefer] {
+            // UTF-8 contains neither of the two separators.
+            for part in entries.iter().flat_map(|(key, value)| [key, value]) {
+                bytes.extend_from_slice(part.as_bytes());
+                bytes.push(0xFF);
+            }
+            bytes.push(0xFE);
         }
-        // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
-        let total: f64 = candidates.iter().map(|instance| weight(instance)).sum();
-        let mut position = unit((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
-        let reached = candidates.iter().position(|instance| {
-            position -= weight(instance);
-            position < 0.0
-        });
-        // Rounding may leave a rest after the last one.
-        reached.or_else(|| candidates.iter().rposition(|instance| weight(instance) > 0.0))
+        Some(bytes)
     }
 }
 
 impl fmt::Debug for PickOptions<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { metadata, filter, key, weighted } = self;
+        let Self { metadata, prefer, filter, key, weighted } = self;
         let mut options = f.debug_struct("PickOptions");
-        options.field("metadata", metadata).field("filter", &filter.is_some()).field("key", key);
-        options.field("weighted", weighted).finish()
+        options.field("metadata", metadata).field("prefer", prefer).field("filter", &filter.is_some());
+        options.field("key", key).field("weighted", weighted).finish()
     }
 }
 
-/// The fraction of the golden ratio, times 2⁶⁴.
-const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
+/// The most bytes that the cached candidates of a view take, roughly. Beyond it, the cache is cleared.
+const MAX_CACHE_SIZE: usize = 4 << 20;
 
-/// The number that an instance draws for a key: above 0 and below 1, and the same in every process and version.
-fn draw(key: &str, id: &str) -> f64 {
-    let mut hasher = SipHasher13::new();
-    for part in [key.as_bytes(), b"\0", id.as_bytes()] {
-        hasher.write(part);
-    }
-    unit(hasher.finish()).max(f64::MIN_POSITIVE)
-}
-
-/// From 0 to below 1.
-fn unit(number: u64) -> f64 {
-    (number >> 11) as f64 / (1_u64 << 53) as f64
-}
-
-/// Whose turn it is.
-///
-/// Each thread goes through the instances in its own turn. So a thread whose call has failed does not get the same
-/// instance again because other threads have picked meanwhile. The threads begin one instance apart.
+/// What the picks of one view share.
 #[derive(Debug)]
-pub(super) struct Turns {
-    /// Where the next thread begins.
-    begin: AtomicUsize,
+pub(super) struct Picker {
+    turns: Turns,
+    cache: RwLock<Cache>,
 }
 
-/// How many turns a thread remembers. After more, all begin again, because views and sets of candidates that are gone
-/// stay among them.
-const MAX_TURNS: usize = 256;
-
-thread_local! {
-    /// The last turn of each set of candidates of each view.
-    static LAST: RefCell<BTreeMap<u64, usize>> = const { RefCell::new(BTreeMap::new()) };
+/// The candidates for each set of options, so that a pick need not look at every instance.
+#[derive(Debug, Default)]
+struct Cache {
+    /// The list that the candidates refer to. It is kept, so that no later list has its address.
+    instances: Arc<[Arc<ListedInstance>]>,
+    candidates: HashMap<Vec<u8>, Arc<Candidates>>,
+    size: usize,
 }
 
-impl Turns {
-    /// Begins at a random instance, so that the clients of a fleet do not all call the same instance first.
+impl Picker {
     pub(super) fn new() -> Self {
-        Self { begin: AtomicUsize::new(fastrand::u32(1..) as usize) }
+        Self { turns: Turns::new(), cache: RwLock::default() }
     }
 
-    /// The next turn among these candidates.
-    fn next(&self, candidates: &[&Arc<ListedInstance>]) -> usize {
-        // Each set of candidates has turns of its own. Otherwise, a thread that alternates between two filters could
-        // get the same instance of each again and again.
-        let set = candidates.iter().fold(0, |set: u64, instance| {
-            // The shift makes sets differ whose addresses have the same sum.
-            let mixed = address(instance.health()).wrapping_mul(GOLDEN_RATIO);
-            set.wrapping_add(mixed ^ (mixed >> 32))
-        });
-        self.next_in(set)
-    }
-
-    fn next_in(&self, set: u64) -> usize {
-        let begin = || self.begin.fetch_add(1, Ordering::Relaxed);
-        let next = LAST.try_with(|last| {
-            let mut last = last.borrow_mut();
-            if last.len() > MAX_TURNS {
-                last.clear();
+    /// Returns the instances in turn, without those that are avoided. If all are avoided, all are returned.
+    pub(super) fn in_turn<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
+        let now = LazyCell::new(BootTime::now);
+        let next = || instances.get(self.turns.next_in(0).checked_rem(instances.len())?);
+        for _ in instances {
+            if let Some(instance) = next().filter(|instance| instance.health().take(|| *now)) {
+                return Some(instance);
             }
-            let next = last.entry(set.wrapping_add(address(self)));
-            *next.and_modify(|turn| *turn = turn.wrapping_add(1)).or_insert_with(begin)
-        });
-        // Only in a thread that is ending.
-        next.unwrap_or_else(|_| begin())
+        }
+        next().map(|instance| &**instance)
     }
-}
 
-fn address<T>(of: &T) -> u64 {
-    std::ptr::from_ref(of) as u64
-}
-
-/// Returns the instances in turn, without those that are avoided. If all are avoided, all are returned.
-pub(super) fn in_turn<'a>(instances: &'a [Arc<ListedInstance>], turns: &Turns) -> Option<&'a ListedInstance> {
-    let now = LazyCell::new(BootTime::now);
-    let next = || instances.get(turns.next_in(0).checked_rem(instances.len())?);
-    for _ in instances {
-        if let Some(instance) = next().filter(|instance| instance.health().take(|| *now)) {
-            return Some(instance);
+    /// Chooses among the instances that the options accept.
+    pub(super) fn with_options<'a>(
+        &self,
+        instances: &'a Arc<[Arc<ListedInstance>]>,
+        options: &PickOptions<'_>,
+    ) -> Option<&'a ListedInstance> {
+        let candidates = self.candidates(instances, options);
+        match options.key {
+            Some(key) => candidates.by_key(instances, key),
+            None => candidates.in_turn(instances, &self.turns),
         }
     }
-    next().map(|instance| &**instance)
-}
 
-/// Chooses among the instances that the options accept, as [`in_turn`] does.
-pub(super) fn with_options<'a>(
-    instances: &'a [Arc<ListedInstance>],
-    turns: &Turns,
-    options: &PickOptions<'_>,
-) -> Option<&'a ListedInstance> {
-    let now = LazyCell::new(BootTime::now);
-    let mut accepted: Vec<_> = instances.iter().filter(|instance| options.accepts(instance)).collect();
-    // Before the avoided ones are left out: an instance with the weight 0 does not stand in for them.
-    if options.weighted && accepted.iter().any(|instance| instance.weight() > 0.0) {
-        accepted.retain(|instance| instance.weight() > 0.0);
-    }
-    let mut usable = accepted.clone();
-    usable.retain(|instance| instance.health().is_usable(|| *now));
-    while let Some(chosen) = options.choose(&usable, turns) {
-        let instance = usable.remove(chosen);
-        if instance.health().take(|| *now) {
-            return Some(instance);
+    fn candidates(&self, instances: &Arc<[Arc<ListedInstance>]>, options: &PickOptions<'_>) -> Arc<Candidates> {
+        let Some(key) = options.cache_key() else { return Arc::new(options.candidates(instances)) };
+        let cache = self.cache.read().unwrap_or_else(PoisonError::into_inner);
+        if let Some(cached) = cache.candidates.get(&key).filter(|_| Arc::ptr_eq(&cache.instances, instances)) {
+            return cached.clone();
         }
+        drop(cache);
+        let candidates = Arc::new(options.candidates(instances));
+        let mut cache = self.cache.write().unwrap_or_else(PoisonError::into_inner);
+        if !Arc::ptr_eq(&cache.instances, instances) || cache.size > MAX_CACHE_SIZE {
+            *cache = Cache { instances: instances.clone(), ..Cache::default() };
+        }
+        cache.size += key.capacity() + candidates.size();
+        cache.candidates.insert(key, candidates.clone());
+        candidates
     }
-    options.choose(&accepted, turns).map(|chosen| &**accepted[chosen])
 }
 
 #[cfg(test)]

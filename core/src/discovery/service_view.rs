@@ -4,21 +4,21 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-
 use self::cached_instances::CachedInstances;
 use super::entries;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::{Health, ListedInstance};
-use super::pick::{self, PickOptions, Turns};
+use super::pick::{PickOptions, Picker};
+use super::service_call::{ServiceCall, log_failure, log_recovery};
 use super::view_state::{ViewState, ViewUpdater};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::Result;
 use crate::keyspace;
 use crate::time::{self, BootTime};
-use crate::watch::{Staleness, Update, Watch};
+use crate::view::{self, Reader, Seen, Writer};
+use crate::watch::Update;
 
 mod cached_instances;
 
@@ -56,20 +56,15 @@ pub struct ViewOptions {
 pub struct ServiceView(Arc<Inner>);
 
 struct Inner {
-    /// When all receivers are dropped, the view's task ends.
-    state: watch::Receiver<ViewState>,
-    staleness: Staleness,
-    turns: Turns,
-    /// The service's prefix in etcd, for errors.
-    key: String,
-    client: Client,
+    reader: Reader<ViewState>,
+    picker: Picker,
 }
 
 impl ServiceView {
     /// The last known instances, sorted by id. Empty before the first read, see [`ServiceView::wait_synced`]. No
     /// request.
     pub fn instances(&self) -> Vec<Descriptor> {
-        to_owned(&self.0.state.borrow())
+        to_owned(&self.0.reader.content())
     }
 
     /// Returns the instances in turn (round robin), sorted by id; None when there are none. No request, and it never
@@ -79,15 +74,43 @@ impl ServiceView {
     /// instance, so that the clients of a fleet do not all call the same instance first. Instances with
     /// [reported failures](ServiceView::report_failure) are avoided.
     pub fn pick(&self) -> Option<Descriptor> {
-        pick::in_turn(&self.0.state.borrow().instances, &self.0.turns).map(|instance| Descriptor::clone(instance))
+        self.0.picker.in_turn(&self.0.reader.content().instances).map(|instance| Descriptor::clone(instance))
     }
 
     /// [`ServiceView::pick`] with options: only some instances, by a key, or weighted. None when no instance is accepted.
-    /// It looks at every instance of the service.
+    ///
+    /// With a key or a filter, it looks at every instance. Otherwise it does so once after each change of the list.
     pub fn pick_with(&self, options: &PickOptions<'_>) -> Option<Descriptor> {
+        self.picked(options, |instance| Descriptor::clone(instance))
+    }
+
+    /// Picks an instance as [`ServiceView::pick_with`] does, for a call whose result is reported.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn send(_: &str) -> std::io::Result<String> { Ok(String::new()) }
+    /// # fn example(billing: &gocore_etcd_core::ServiceView) -> Option<String> {
+    /// for _attempt in 0..2 {
+    ///     let call = billing.call(&gocore_etcd_core::PickOptions::new())?;
+    ///     match send(&call.instance().address) {
+    ///         Ok(answer) => {
+    ///             call.succeeded();
+    ///             return Some(answer);
+    ///         }
+    ///         Err(_) => call.failed(),
+    ///     }
+    /// }
+    /// # None
+    /// # }
+    /// ```
+    pub fn call(&self, options: &PickOptions<'_>) -> Option<ServiceCall> {
+        self.picked(options, ServiceCall::begin)
+    }
+
+    fn picked<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
         // The filter may take long or use this view, so the state must not be borrowed meanwhile.
-        let instances = self.0.state.borrow().instances.clone();
-        pick::with_options(&instances, &self.0.turns, options).map(|instance| Descriptor::clone(instance))
+        let instances = self.0.reader.content().instances.clone();
+        self.0.picker.with_options(&instances, options).map(take)
     }
 
     /// Reports that a call of this instance has failed, because it could not be reached or did not answer. Picks avoid
@@ -97,42 +120,23 @@ impl ServiceView {
     ///
     /// This concerns all clones of this view, and nothing else. It is ignored if the instance is no longer listed at this
     /// address. No request.
-    ///
-    /// # Examples
-    /// ```no_run
-    /// # fn call(_: &str) -> std::io::Result<String> { Ok(String::new()) }
-    /// # fn example(billing: &gocore_etcd_core::ServiceView) -> Option<String> {
-    /// for _attempt in 0..2 {
-    ///     let instance = billing.pick()?;
-    ///     match call(&instance.address) {
-    ///         Ok(answer) => {
-    ///             billing.report_success(&instance);
-    ///             return Some(answer);
-    ///         }
-    ///         Err(_) => billing.report_failure(&instance),
-    ///     }
-    /// }
-    /// # None
-    /// # }
-    /// ```
     pub fn report_failure(&self, instance: &Descriptor) {
-        let Descriptor { name, id, address, .. } = instance;
         if self.health_of(instance, |health| health.failed(BootTime::now())) {
-            tracing::info!(name, id, address, "calls of an instance fail; it is avoided");
+            log_failure(instance);
         }
     }
 
-    /// Reports that a call of this instance has succeeded, which ends the effect of [`ServiceView::report_failure`].
+    /// Reports that a call of this instance has succeeded, which ends the effect of [`ServiceView::report_failure`]. It
+    /// does so even if the call began before the failure; [`ServiceView::call`] tells these cases apart.
     pub fn report_success(&self, instance: &Descriptor) {
-        let Descriptor { name, id, address, .. } = instance;
         if self.health_of(instance, Health::recovered) {
-            tracing::info!(name, id, address, "calls of an instance succeed again");
+            log_recovery(instance);
         }
     }
 
     /// Applies a report to the instance, if it is still listed at this address.
     fn health_of(&self, instance: &Descriptor, report: impl Fn(&Health) -> bool) -> bool {
-        let state = self.0.state.borrow();
+        let state = self.0.reader.content();
         let first = state.instances.partition_point(|listed| listed.id < instance.id);
         let same_id = state.instances[first..].iter().take_while(|listed| listed.id == instance.id);
         let same = |listed: &&Arc<ListedInstance>| listed.address == instance.address;
@@ -141,7 +145,7 @@ impl ServiceView {
 
     /// The revision of the store up to which the list contains all changes; 0 before the first read.
     pub fn revision(&self) -> i64 {
-        self.0.state.borrow().revision
+        self.0.reader.revision()
     }
 
     /// How long changes may have been missing from the list. It is zero while changes arrive as they happen. While etcd
@@ -152,15 +156,13 @@ impl ServiceView {
     /// If etcd stops answering without closing the connection, that is noticed with a delay, see
     /// [`ClientConfig::keep_alive`](crate::ClientConfig::keep_alive).
     pub fn age(&self) -> Duration {
-        // The list and its staleness change together.
-        let _state = self.0.state.borrow();
-        self.0.staleness.age()
+        self.0.reader.age()
     }
 
     /// Whether etcd has no instance of the service any more, and the list shows the last ones, see
     /// [`ViewOptions::keep_last`].
     pub fn keeps_last(&self) -> bool {
-        self.0.state.borrow().kept_until.is_some()
+        self.0.reader.content().kept_until.is_some()
     }
 
     /// Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the
@@ -173,45 +175,19 @@ impl ServiceView {
     /// # Cancel safety
     /// Safe.
     pub async fn wait_synced(&self, min_instances: usize) -> Result<()> {
-        let synced = |state: &ViewState| match &state.refusal {
-            _ if state.version > 0 && state.instances.len() >= min_instances => Some(Ok(())),
-            Some((_, error)) => Some(Err(error.clone())),
-            None => None,
-        };
-        self.until(synced).await?
+        self.0.reader.wait_synced(min_instances).await
     }
 
     /// The future changes of the list. Any number of listeners may have their own.
     pub fn changes(&self) -> ViewChanges {
-        ViewChanges { view: self.clone(), version: 0, refusal: 0 }
+        ViewChanges { view: self.clone(), seen: Seen::default() }
     }
 
     /// The key of the service, which errors contain.
     #[cfg(feature = "bridge")]
     pub(crate) fn key(&self) -> &str {
-        &self.0.key
-    }
-
-    /// Waits for a state for which `find` returns a value.
-    async fn until<T>(&self, mut find: impl FnMut(&ViewState) -> Option<T>) -> Result<T> {
-        let Inner { client, state, key, .. } = &*self.0;
-        let mut state = state.clone();
-        loop {
-            client.check_open(OP).map_err(|error| error.with_key(key))?;
-            let found = find(&state.borrow_and_update());
-            if let Some(found) = found {
-                return Ok(found);
-            }
-            let ended = tokio::select! {
-                biased;
-                () = client.tasks().closing() => continue,
-                changed = state.changed() => changed.is_err(),
-            };
-            if ended {
-                client.check_open(OP)?;
-                return Err(Error::new(ErrorKind::Internal, OP).with_detail("the view's task has ended"));
-            }
-        }
+        // It was made from strings.
+        str::from_utf8(self.0.reader.key()).unwrap_or_default()
     }
 }
 
@@ -219,9 +195,7 @@ impl ServiceView {
 #[derive(Clone, Debug)]
 pub struct ViewChanges {
     view: ServiceView,
-    /// The version and the refusal that were returned last.
-    version: u64,
-    refusal: u64,
+    seen: Seen,
 }
 
 impl ViewChanges {
@@ -236,19 +210,7 @@ impl ViewChanges {
     /// # Cancel safety
     /// Safe: no change is lost.
     pub async fn next(&mut self) -> Result<Vec<Descriptor>> {
-        let Self { view, version, refusal } = self;
-        let news = |state: &ViewState| match &state.refusal {
-            Some((number, error)) if number != refusal => {
-                *refusal = *number;
-                Some(Err(error.clone()))
-            }
-            _ if state.version != *version => {
-                *version = state.version;
-                Some(Ok(to_owned(state)))
-            }
-            _ => None,
-        };
-        view.until(news).await?
+        self.view.0.reader.next(&mut self.seen, to_owned).await
     }
 }
 
@@ -280,21 +242,18 @@ impl Client {
         self.check_open(OP)?;
         let tracker = InstanceTracker::new(OP, self.keyspace().clone(), name);
         let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last));
-        let (sender, state) = watch::channel(updater.state());
         let key = self.keyspace().service(name, "");
-        let watch = self.watches().snapshot_and_watch(entries(self, name)).applying_later();
-        let (staleness, cache) = (watch.staleness().clone(), CachedInstances::new(self, name));
-        self.tasks().spawn(ViewTask { key: key.clone(), watch, updater, state: sender, cache }.run());
-        Ok(ServiceView(Arc::new(Inner { state, staleness, turns: Turns::new(), key, client: self.clone() })))
+        let (writer, reader) = view::open(self, OP, key.clone().into(), entries(self, name), updater.state());
+        self.tasks().spawn(ViewTask { key, writer, updater, cache: CachedInstances::new(self, name) }.run());
+        Ok(ServiceView(Arc::new(Inner { reader, picker: Picker::new() })))
     }
 }
 
 /// The task that updates a view. It does not keep the client alive.
 struct ViewTask {
     key: String,
-    watch: Watch,
+    writer: Writer<ViewState>,
     updater: ViewUpdater,
-    state: watch::Sender<ViewState>,
     /// Has the instances for the next start, in case etcd does not answer then.
     cache: CachedInstances,
 }
@@ -303,7 +262,7 @@ impl ViewTask {
     async fn run(mut self) {
         let mut fallback = self.cache.fallback();
         loop {
-            let ViewState { kept_until, version, .. } = self.updater.state();
+            let ViewState { kept_until, progress, .. } = self.updater.state();
             let end_of_last = async {
                 match kept_until {
                     Some(at) => time::sleep_until(at).await,
@@ -312,9 +271,8 @@ impl ViewTask {
             };
             let mut is_snapshot = false;
             tokio::select! {
-                () = self.state.closed() => return,
-                update = self.watch.try_next() => {
-                    let update = update.map_err(|error| error.with_op(OP));
+                update = self.writer.next() => {
+                    let Some(update) = update else { return };
                     is_snapshot = matches!(update, Ok(Update::Resync(_)));
                     match &update {
                         Ok(Update::Connected(true)) => {}
@@ -330,15 +288,16 @@ impl ViewTask {
                 }
                 () = end_of_last => self.updater.show(BootTime::now()),
                 cached = fallback.cached() => {
-                    self.watch.staleness().start_from_cache(cached.age);
+                    self.writer.watch().staleness().start_from_cache(cached.age);
                     self.updater.update(Ok(Update::Resync(cached.snapshot)), BootTime::now());
                     self.publish();
                     continue;
                 }
             }
             let state = self.updater.state();
-            if is_snapshot || state.version != version {
-                self.cache.keep(state.revision, self.watch.snapshot_requested_at(), || state.instances);
+            if is_snapshot || state.progress.version != progress.version {
+                self.cache
+                    .keep(state.progress.revision, self.writer.watch().snapshot_requested_at(), || state.instances);
             }
             self.publish();
             match (kept_until, state.kept_until) {
@@ -353,17 +312,14 @@ impl ViewTask {
 
     /// Reports to the cache until when the list was the newest.
     fn confirm(&self) {
-        let staleness = self.watch.staleness();
+        let staleness = self.writer.watch().staleness();
         if staleness.has_snapshot() {
             self.cache.confirm(staleness.age());
         }
     }
 
     fn publish(&self) {
-        self.state.send_modify(|state| {
-            *state = self.updater.state();
-            self.watch.staleness().snapshot_applied();
-        });
+        self.writer.publish(|state| *state = self.updater.state());
     }
 }
 
@@ -375,8 +331,10 @@ impl Drop for ViewTask {
 
 impl fmt::Debug for ServiceView {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = self.0.state.borrow();
+        let state = self.0.reader.content();
         let mut view = f.debug_struct("ServiceView");
-        view.field("instances", &state.instances.len()).field("revision", &state.revision).finish_non_exhaustive()
+        view.field("instances", &state.instances.len())
+            .field("revision", &state.progress.revision)
+            .finish_non_exhaustive()
     }
 }

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from gocore_etcd._calls.client import ClientBase
     from gocore_etcd._discovery import Instances, ServiceEvent
     from gocore_etcd._registry import Descriptor
-    from gocore_etcd._service_call import ServiceCall
+    from gocore_etcd._service_call import FailureRule, ServiceCall
     from gocore_etcd._time import Timeout
 
 Where: TypeAlias = Mapping[str, str] | Callable[["Descriptor"], object]
@@ -66,7 +66,14 @@ class ServiceViewBase:
         """
         return self._native.instances()
 
-    def pick(self, *, where: Where | None = None, key: str | None = None, weighted: bool = False) -> Descriptor | None:
+    def pick(
+        self,
+        *,
+        where: Where | None = None,
+        prefer: Mapping[str, str] | None = None,
+        key: str | None = None,
+        weighted: bool = False,
+    ) -> Descriptor | None:
         """Return the instances in turn (round robin); None if there are none. Sends nothing and never waits.
 
         Each thread has its turn, so the instance after a failed call is another one. The turns start at a random
@@ -76,6 +83,8 @@ class ServiceViewBase:
         Args:
             where: only some instances: with ``{"zone": "a"}`` those whose metadata has all these entries, with a
                 function those for which it returns a true value. It is called with every instance.
+            prefer: prefer the instances whose metadata has all these entries. The others are the fallback: they are
+                chosen while no preferred one is listed, or all of those are avoided.
             key: choose the instance by this text instead of in turn (consistent hashing). Every process, in every
                 language, chooses the same one. When an instance comes or goes, only the keys that it gets or had go to
                 another instance.
@@ -84,32 +93,58 @@ class ServiceViewBase:
                 counts as 1 too, and the log has a warning.
 
         """
-        if where is None and key is None and not weighted:
+        if where is None and prefer is None and key is None and not weighted:
             return self._native.pick()
-        op, metadata, function = "discovery.pick", {}, None
-        if callable(where):
-            function = _deciding(where)
-        elif where is not None:
-            if not isinstance(where, Mapping):
-                raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
-            metadata = texts(op, "where", where)
-        name = None if key is None else text(op, "key", key)
-        return self._native.pick_with(metadata, function, name, bool(weighted))
+        call = self._begin_call(where, prefer, key, weighted=weighted)
+        return None if call is None else call.instance()
 
-    def call(self, *, where: Where | None = None, key: str | None = None, weighted: bool = False) -> ServiceCall:
+    def call(
+        self,
+        *,
+        where: Where | None = None,
+        prefer: Mapping[str, str] | None = None,
+        key: str | None = None,
+        weighted: bool = False,
+        failure_if: FailureRule | None = None,
+    ) -> ServiceCall:
         """Call an instance: ``with view.call() as instance:`` picks one, and reports whether the call has succeeded.
 
-        The arguments are those of :meth:`pick`. ``async with`` does the same.
+        ``async with`` does the same. Connection errors and timeouts in the block count as failures of the instance,
+        also as the cause of another exception. Other exceptions, and the cancellation of a task, report nothing. All
+        exceptions are passed on; call again for another instance.
 
-        Connection errors and timeouts in the block count as failures of the instance, also as the cause of another
-        exception. Other exceptions, and the cancellation of a task, report nothing. All exceptions are passed on; call
-        again for another instance.
+        A block that ends without an exception is a success, unless a failure of the instance was reported after the
+        block began: by another call, or with :meth:`report_failure` inside the block.
+
+        Args:
+            where: as in :meth:`pick`.
+            prefer: as in :meth:`pick`.
+            key: as in :meth:`pick`.
+            weighted: as in :meth:`pick`.
+            failure_if: which other exceptions are failures, such as an HTTP status of 503: a class of exceptions, a
+                tuple of them, or a function that gets the exception and returns a true value.
 
         Raises:
             UnavailableError: there is no instance. The block does not run.
 
         """
-        return _lazy.service_call.ServiceCall(self, lambda: self.pick(where=where, key=key, weighted=weighted))
+        return _lazy.service_call.ServiceCall(
+            self, lambda: self._begin_call(where, prefer, key, weighted=weighted), failure_if
+        )
+
+    def _begin_call(
+        self, where: Where | None, prefer: Mapping[str, str] | None, key: str | None, *, weighted: bool
+    ) -> _native.ServiceCall | None:
+        op, required, function = "discovery.pick", {}, None
+        if callable(where):
+            function = _deciding(where)
+        elif where is not None:
+            if not isinstance(where, Mapping):
+                raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
+            required = texts(op, "where", where)
+        preferred = {} if prefer is None else texts(op, "prefer", prefer)
+        name = None if key is None else text(op, "key", key)
+        return self._native.call((required, preferred), function, name, bool(weighted))
 
     def report_failure(self, instance: Descriptor) -> None:
         """Report that a call of this instance has failed, because it could not be reached or did not answer.
@@ -124,7 +159,10 @@ class ServiceViewBase:
         self._report(instance, succeeded=False)
 
     def report_success(self, instance: Descriptor) -> None:
-        """Report that a call of this instance has succeeded, which ends the effect of :meth:`report_failure`."""
+        """Report that a call of this instance has succeeded, which ends the effect of :meth:`report_failure`.
+
+        It does so even if the call began before the failure. :meth:`call` tells these cases apart.
+        """
         self._report(instance, succeeded=True)
 
     def _report(self, instance: Descriptor, *, succeeded: bool) -> None:

@@ -9,7 +9,7 @@ from gocore_etcd import _lazy, _native
 from gocore_etcd._bytes import text, texts
 from gocore_etcd._call import Call, nothing
 from gocore_etcd._calls.releasable import ReleasableBase
-from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError, invalid
+from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
 from gocore_etcd._events import Events
 from gocore_etcd._handlers import Subscription
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
@@ -42,7 +42,7 @@ class RegistrationBase(ReleasableBase):
 
     @property
     def lease_id(self) -> int:
-        """The id of the instance's current lease. It changes each time the instance had to be registered again."""
+        """The id of the instance's current lease; 0 before the first write. It changes when it is registered again."""
         return self._native.lease_id
 
     @property
@@ -105,9 +105,10 @@ def register(  # noqa: PLR0917
     ttl: Seconds,
     exclusive: bool,
     background: bool,
+    check: Callable[[], _native.HealthCheck | None],
     timeout: Timeout,
 ) -> Call[R]:
-    """Register an instance of a service."""
+    """Register an instance of a service. ``check`` starts its health check, if it has one."""
     op = "registry.register"
     if not isinstance(descriptor, _lazy.registry.Descriptor):
         raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
@@ -117,20 +118,9 @@ def register(  # noqa: PLR0917
     native, nanos, ttl_nanos = client._connected(op), request_limit(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
 
     def start() -> _native.Operation:
-        return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background))
+        return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())
 
     return Call(op, start, partial(make, client))
-
-
-def check_interval(check: Callable[[], object] | None, interval: Seconds) -> int:
-    """Check the arguments of a health check. Return the interval in nanoseconds."""
-    op = "registry.register"
-    if not (check is None or callable(check)):
-        raise TypeError(f"check must be callable, not {type(check).__name__}")
-    nanos = nanoseconds(op, "check_interval", interval)
-    if nanos == 0:
-        raise invalid(op, "check_interval", "must be more than 0")
-    return nanos
 
 
 def keep(registration: R) -> R:

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
-from time import monotonic_ns
+from typing import TYPE_CHECKING
 
 from gocore_etcd import _health_check
-from gocore_etcd._handlers import decision
+from gocore_etcd._time import NANOSECONDS
+
+if TYPE_CHECKING:
+    from gocore_etcd._native import CheckRequest
 
 
 class HealthCheck(_health_check.HealthCheck):
     """As the blocking one, in the running loop. The function may be ``async def``."""
 
-    async def run(self, _: None) -> None:
-        """Call the function, and apply its result."""
-        self._began = monotonic_ns()
+    async def _run(self, request: CheckRequest) -> None:
+        # The core reports the timeout. This one only cancels the function, so that the next check can start.
+        limit = asyncio.timeout(self._timeout / NANOSECONDS)
         try:
-            result = self._check()
-            healthy = bool(decision(await result if inspect.isawaitable(result) else result))
-        except Exception:  # noqa: BLE001
-            healthy = self._raised()
-        self._done(healthy=healthy)
+            result = self._call()
+            if inspect.isawaitable(result):
+                async with limit:
+                    result = await result
+            request.reply(_health_check.failure_of(result))
+        except Exception as error:  # noqa: BLE001
+            if not limit.expired():
+                request.reply(_health_check.raised(error))

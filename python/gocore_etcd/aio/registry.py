@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from gocore_etcd._calls import registry as calls
@@ -9,6 +10,7 @@ from gocore_etcd._calls.client import ClientBase
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from ._call import run_async
+from ._handlers import IN_LOOP
 from ._health_check import HealthCheck
 from ._pending import Pending
 from ._releasable import Releasable
@@ -63,6 +65,8 @@ class WithRegistry(ClientBase):
         background: bool = False,
         check: Callable[[], object] | None = None,
         check_interval: Seconds = 5,
+        check_timeout: Seconds | None = None,
+        check_failures: int = 1,
         timeout: Timeout = DEFAULT,
     ) -> Pending[Registration]:
         """Register an instance of a service, as :meth:`gocore_etcd.Client.register`. Await it, or use ``async with``.
@@ -75,15 +79,13 @@ class WithRegistry(ClientBase):
         <RegistrationState.REGISTERED: 'registered'>
 
         If the task is cancelled while it waits, the instance is deregistered in the background. ``check`` runs in the
-        running loop and may be ``async def``.
+        running loop and may be ``async def``; then it is cancelled at ``check_timeout``. It also fails while the loop
+        is blocked, and after the loop has ended.
         """
-        interval = calls.check_interval(check, check_interval)
+        start = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, IN_LOOP)
 
         async def register() -> Registration:
-            call = calls.register(self, Registration, descriptor, ttl, exclusive, background, timeout)
-            registration = calls.keep(await run_async(call))
-            if check is not None:
-                HealthCheck(registration, interval, check).start()
-            return registration
+            call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout)
+            return calls.keep(await run_async(call))
 
         return Pending("register(...)", register())

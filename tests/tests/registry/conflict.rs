@@ -1,6 +1,6 @@
 //! Two owners register the same id: the newer registration wins, and the older owner is notified.
 
-use gocore_etcd_core::{DescriptorUpdate, ErrorKind, RegistrationState};
+use gocore_etcd_core::{DescriptorUpdate, ErrorKind, RegisterOptions, RegistrationState};
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
@@ -43,4 +43,23 @@ async fn a_key_that_somebody_wrote_again_by_hand_is_taken_back() {
     }
     registration.deregister().await.expect("deregister");
     assert_eq!(stored(&etcd).await, None);
+}
+
+#[tokio::test]
+async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_its_own() {
+    let server = Server::plain().await;
+    let (ours, etcd) = (client_of(&server).await, server.client().await);
+    let exclusive = RegisterOptions { exclusive: true, timeout: Some(SOON) };
+    // With many at once, some revocations are still waiting for their turn when the new keys are written.
+    let again = async |id: usize| {
+        for _ in 0..3 {
+            let instance = gocore_etcd_core::Descriptor::new("billing", format!("many-{id}"), "a:1");
+            drop(ours.register_with(instance, LONG, exclusive).await.expect("the earlier one was dropped"));
+        }
+    };
+    futures_util::future::join_all((0..50).map(again)).await;
+    let kept = ours.register_with(billing("a:1"), LONG, exclusive).await.expect("register");
+    let error = ours.register_with(billing("b:2"), LONG, exclusive).await.expect_err("that one is still held");
+    assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
+    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }

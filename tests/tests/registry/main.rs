@@ -4,5 +4,6 @@ mod basics;
 mod comes_back;
 mod conflict;
 mod ends;
+mod health_check;
 mod pause;
 mod story;

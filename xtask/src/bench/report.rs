@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::Samples;
+use super::scaling::Scaling;
 use super::surfaces::Table;
 
 /// How long a put took when the Go package was measured. Its figures are scaled by the duration of our put.
@@ -95,6 +96,7 @@ pub(super) struct Report {
     pub(super) etcd: String,
     pub(super) time: Duration,
     pub(super) rows: Vec<Row>,
+    pub(super) scalings: Vec<Scaling>,
     pub(super) surfaces: Vec<Table>,
 }
 
@@ -105,6 +107,7 @@ impl Report {
             "runtime": "current_thread",
             "seconds_per_row": self.time.as_secs(),
             "rows": self.rows.iter().map(Row::json).collect::<Vec<_>>(),
+            "scalings": self.scalings.iter().map(Scaling::json).collect::<Vec<_>>(),
             "surfaces": self.surfaces.iter().map(Table::json).collect::<Vec<_>>(),
         })
     }
@@ -143,6 +146,8 @@ impl fmt::Display for Report {
             f,
             "\nratio: of the medians. aim: of plain's 1.05; of the Go package's 0.35, 0.1, 0.4, scaled by our put."
         )?;
+        writeln!(f)?;
+        self.scalings.iter().try_for_each(|row| write!(f, "{row}"))?;
         self.surfaces.iter().try_for_each(|table| write!(f, "{table}"))
     }
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use etcd_client::{Client as Plain, LockOptions, ResignOptions};
-use gocore_etcd_core::{Client, Op, ServiceView, Txn};
+use gocore_etcd_core::{Client, Descriptor, Op, ServiceView, Txn};
 use tokio::task::JoinSet;
 
 use super::measure::{Round, Work, repeat};
@@ -147,27 +147,36 @@ const INSTANCES: usize = 1_000;
 
 /// A view of the service "bench", after its instances were written.
 pub(super) async fn view(ours: &Client) -> Result<ServiceView, String> {
-    for first in (0..INSTANCES).step_by(100) {
+    view_of(ours, "bench", INSTANCES).await
+}
+
+/// A view of a service, after its instances were written. `count` is a multiple of 100.
+pub(super) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView, String> {
+    for first in (0..count).step_by(100) {
         let instance = |n: usize| {
-            let value = format!(r#"{{"id":"{n}","name":"bench","address":"10.0.0.5:{n}","metadata":{{"zone":"a"}}}}"#);
-            Op::put(ours.key(["services", "bench", &n.to_string()]), value)
+            let value = format!(r#"{{"id":"{n}","name":"{name}","address":"10.0.0.5:{n}","metadata":{{"zone":"a"}}}}"#);
+            Op::put(ours.key(["services", name, &n.to_string()]), value)
         };
         ours.kv().commit((first..first + 100).map(instance).fold(Txn::new(), Txn::then)).await.map_err(told)?;
     }
-    let view = ours.service_view("bench").map_err(told)?;
-    view.wait_synced(INSTANCES).await.map_err(told)?;
+    let view = ours.service_view(name).map_err(told)?;
+    view.wait_synced(count).await.map_err(told)?;
     Ok(view)
 }
 
-/// The average time of 1,000 picks, because a single one is as short as reading the clock.
 pub(super) fn pick(view: &ServiceView) -> impl Work {
+    picks(|| view.pick())
+}
+
+/// The average time of 1,000 picks, because a single one is as short as reading the clock.
+pub(super) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
     const PICKS: u32 = 1_000;
     async move |until| {
         let mut took = Vec::new();
         while Instant::now() < until {
             let began = Instant::now();
             for _ in 0..PICKS {
-                std::hint::black_box(view.pick());
+                std::hint::black_box(pick());
             }
             took.push(began.elapsed() / PICKS);
         }

@@ -1,9 +1,13 @@
 use std::collections::BTreeMap;
 
 use super::*;
+use crate::discovery::service_call::ServiceCall;
+use crate::discovery::turns::MAX_TURNS;
+
+type List = Arc<[Arc<ListedInstance>]>;
 
 /// Instances with the ids 0, 1, … and these weights.
-fn instances<const N: usize>(weights: [&str; N]) -> Vec<Arc<ListedInstance>> {
+fn instances<const N: usize>(weights: [&str; N]) -> List {
     let instance = |(id, weight): (usize, &str)| {
         let zone = if id < N.div_ceil(2) { "a" } else { "b" };
         let instance = Descriptor::new("s", id.to_string(), "h").with_metadata("weight", weight);
@@ -27,29 +31,31 @@ fn shares<'a>(times: usize, mut pick: impl FnMut(usize) -> Option<&'a ListedInst
 
 #[test]
 fn a_failed_instance_is_left_out_and_the_others_share_its_turns() {
-    let (all, turns) = (instances(["1"; 4]), Turns::new());
+    let (all, picker) = (instances(["1"; 4]), Picker::new());
     all[1].health().failed(BootTime::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
-    assert_eq!(shares(300, |_| in_turn(&all, &turns)), fair);
-    assert_eq!(shares(300, |_| with_options(&all, &turns, &PickOptions::new())), fair);
-    for instance in &all {
+    assert_eq!(shares(300, |_| picker.in_turn(&all)), fair);
+    assert_eq!(shares(300, |_| picker.with_options(&all, &PickOptions::new())), fair);
+    for instance in all.iter() {
         instance.health().failed(BootTime::now());
     }
-    assert_eq!(shares(400, |_| in_turn(&all, &turns)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
-    assert_eq!(shares(400, |_| with_options(&all, &turns, &PickOptions::new())).into_values().min(), Some(100));
-    assert!(in_turn(&[], &turns).is_none() && with_options(&[], &turns, &PickOptions::new().key("k")).is_none());
+    assert_eq!(shares(400, |_| picker.in_turn(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
+    assert_eq!(shares(400, |_| picker.with_options(&all, &PickOptions::new())).into_values().min(), Some(100));
+    assert!(
+        picker.in_turn(&[]).is_none() && picker.with_options(&List::default(), &PickOptions::new().key("k")).is_none()
+    );
 }
 
 #[test]
 fn a_thread_never_gets_the_same_instance_twice_in_a_row_whatever_others_pick() {
-    for all in [instances(["1"; 2]).as_slice(), &instances(["1"; 5])] {
-        let turns = Turns::new();
+    for all in [&instances(["1"; 2]), &instances(["1"; 5])] {
+        let picker = Picker::new();
         std::thread::scope(|scope| {
             for _ in 0..8 {
                 scope.spawn(|| {
                     let mut last = None;
                     for _ in 0..2_000 {
-                        let picked = id(in_turn(all, &turns));
+                        let picked = id(picker.in_turn(all));
                         assert_ne!(picked, last);
                         last = picked;
                     }
@@ -61,14 +67,14 @@ fn a_thread_never_gets_the_same_instance_twice_in_a_row_whatever_others_pick() {
 
 #[test]
 fn threads_that_pick_once_share_the_instances_evenly() {
-    let (all, turns) = (instances(["1"; 3]), Turns::new());
-    let pick = |_| std::thread::scope(|scope| scope.spawn(|| in_turn(&all, &turns)).join().expect("no panic"));
+    let (all, picker) = (instances(["1"; 3]), Picker::new());
+    let pick = |_| std::thread::scope(|scope| scope.spawn(|| picker.in_turn(&all)).join().expect("no panic"));
     assert_eq!(shares(30, pick).into_values().collect::<Vec<_>>(), [10; 3]);
 }
 
 #[test]
 fn filters_have_turns_of_their_own() {
-    let (all, turns) = (instances(["1"; 4]), Turns::new());
+    let (all, picker) = (instances(["1"; 4]), Picker::new());
     let is_odd = |instance: &Descriptor| instance.id == "1" || instance.id == "3";
     let options = [
         PickOptions::new().with_metadata("zone", "a"),
@@ -76,26 +82,26 @@ fn filters_have_turns_of_their_own() {
         PickOptions::new().filter(&is_odd),
     ];
     for (options, expected) in options.iter().zip([["0", "1"], ["2", "3"], ["1", "3"]]) {
-        assert_eq!(shares(10, |_| with_options(&all, &turns, options)), expected.map(|id| (id, 5)).into());
+        assert_eq!(shares(10, |_| picker.with_options(&all, options)), expected.map(|id| (id, 5)).into());
     }
-    let alternating = shares(40, |n| with_options(&all, &turns, &options[n % 2]));
+    let alternating = shares(40, |n| picker.with_options(&all, &options[n % 2]));
     assert_eq!(alternating.into_values().collect::<Vec<_>>(), [10; 4]);
     let nobody = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
-    assert!(with_options(&all, &turns, &nobody).is_none());
+    assert!(picker.with_options(&all, &nobody).is_none());
     // All of the zone are avoided, so they are candidates again. Those of the other zone are not.
     all[0].health().failed(BootTime::now());
     all[1].health().failed(BootTime::now());
-    assert_eq!(shares(10, |_| with_options(&all, &turns, &options[0])).len(), 2);
+    assert_eq!(shares(10, |_| picker.with_options(&all, &options[0])).len(), 2);
 }
 
 #[test]
 fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
     for count in [100, MAX_TURNS + 10] {
-        let (all, views) = (instances(["1"; 2]), Vec::from_iter((0..count).map(|_| Turns::new())));
+        let (all, views) = (instances(["1"; 2]), Vec::from_iter((0..count).map(|_| Picker::new())));
         let mut shares = vec![[0; 2]; count];
         for _ in 0..10 {
-            for (turns, shares) in views.iter().zip(&mut shares) {
-                shares[usize::from(id(in_turn(&all, turns)) == Some("1"))] += 1;
+            for (picker, shares) in views.iter().zip(&mut shares) {
+                shares[usize::from(id(picker.in_turn(&all)) == Some("1"))] += 1;
             }
         }
         assert!(shares.iter().all(|shares| shares.iter().all(|share| (3..=7).contains(share))), "{shares:?}");
@@ -104,33 +110,33 @@ fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
 
 #[test]
 fn an_instance_without_weight_does_not_stand_in_for_those_that_are_avoided() {
-    let (all, turns, weighted) = (instances(["1", "0", "2"]), Turns::new(), PickOptions::new().weighted(true));
+    let (all, picker, weighted) = (instances(["1", "0", "2"]), Picker::new(), PickOptions::new().weighted(true));
     all[0].health().failed(BootTime::now());
     all[2].health().failed(BootTime::now());
     for options in [weighted.clone(), weighted.key("k")] {
-        assert!(!shares(20, |_| with_options(&all, &turns, &options)).contains_key("1"));
+        assert!(!shares(20, |_| picker.with_options(&all, &options)).contains_key("1"));
     }
 }
 
 #[test]
 fn a_weight_is_a_share() {
-    let (all, turns, weighted) =
-        (instances(["3", "none", "0", "0.5"]), Turns::new(), PickOptions::new().weighted(true));
-    let picked = shares(4_500, |_| with_options(&all, &turns, &weighted));
+    let (all, picker, weighted) =
+        (instances(["3", "none", "0", "0.5"]), Picker::new(), PickOptions::new().weighted(true));
+    let picked = shares(4_500, |_| picker.with_options(&all, &weighted));
     assert_eq!(picked.keys().copied().collect::<Vec<_>>(), ["0", "1", "3"]);
     for (id, share) in [("0", 3_000), ("1", 1_000), ("3", 500)] {
         assert!(picked[id].abs_diff(share) < 10, "{picked:?}");
     }
     let nothing = instances(["0", "0"]);
-    assert_eq!(shares(10, |_| with_options(&nothing, &turns, &weighted)).len(), 2);
+    assert_eq!(shares(10, |_| picker.with_options(&nothing, &weighted)).len(), 2);
 }
 
 #[test]
 fn a_key_stays_at_its_instance_and_few_keys_move() {
-    let (all, turns) = (instances(["1", "1", "1", "2"]), Turns::new());
+    let (all, picker) = (instances(["1", "1", "1", "2"]), Picker::new());
     let keys: Vec<String> = (0..2_000).map(|n| format!("customer-{n}")).collect();
-    let place = |among: &[Arc<ListedInstance>], weighted| -> Vec<String> {
-        let place = |key| with_options(among, &turns, &PickOptions::new().key(key).weighted(weighted));
+    let place = |among: &List, weighted| -> Vec<String> {
+        let place = |key| picker.with_options(among, &PickOptions::new().key(key).weighted(weighted));
         keys.iter().map(|key| id(place(key)).expect("an instance").to_owned()).collect()
     };
     let count = |places: &[String], id| places.iter().filter(|place| *place == id).count();
@@ -139,14 +145,85 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
         for (id, share) in ["0", "1", "2", "3"].into_iter().zip(shares) {
             assert!(count(&before, id).abs_diff(share) < 100, "{id}: {}", count(&before, id));
         }
-        for (before, after) in before.iter().zip(place(&all[1..], weighted)) {
+        for (before, after) in before.iter().zip(place(&all[1..].into(), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the one that went have moved");
         }
         all[0].health().failed(BootTime::now());
-        assert_eq!(place(&all, weighted), place(&all[1..], weighted), "as if it were gone");
+        assert_eq!(place(&all, weighted), place(&all[1..].into(), weighted), "as if it were gone");
         all[0].health().recovered();
         assert_eq!(place(&all, weighted), before);
     }
     // Programs of other versions and languages must find the same instances.
     assert_eq!(place(&all, false)[..8].concat(), "21231330");
+}
+
+#[test]
+fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
+    let (all, picker) = (instances(["1"; 4]), Picker::new());
+    let near = PickOptions::new().prefer("zone", "a");
+    for options in [near.clone(), near.clone().weighted(true), near.key("k")] {
+        let picked = || shares(40, |_| picker.with_options(&all, &options)).into_keys().collect::<String>();
+        assert!("01".contains(&picked()), "{options:?}");
+        all[0].health().failed(BootTime::now());
+        assert_eq!(picked(), "1");
+        all[1].health().failed(BootTime::now());
+        assert!("23".contains(&picked()), "{options:?}");
+        assert!(all[0].health().recovered() && all[1].health().recovered());
+    }
+    assert_eq!(shares(40, |_| picker.with_options(&all, &PickOptions::new().prefer("zone", "c"))).len(), 4);
+    let only_b = PickOptions::new().with_metadata("zone", "b").prefer("zone", "a");
+    assert_eq!(shares(40, |_| picker.with_options(&all, &only_b)), [("2", 20), ("3", 20)].into());
+}
+
+#[test]
+fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_living_instance() {
+    let weighted = PickOptions::new().weighted(true);
+    for options in [weighted.clone(), weighted.key("k"), PickOptions::new().key("k").prefer("zone", "a")] {
+        for living in ["0", "1", "2", "3"] {
+            let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
+            let mut clock = (1..).map(|nanos| BootTime::now().plus(std::time::Duration::from_micros(nanos)));
+            all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().failed(now)));
+            let mut failed = 0;
+            for now in clock.take(100) {
+                let picked = picker.with_options(&all, &options).expect("an instance");
+                if picked.id == living {
+                    ServiceCall::begin(picked).succeeded();
+                } else {
+                    picked.health().failed(now);
+                    failed += 1;
+                }
+            }
+            assert!(failed <= 3, "{failed} calls failed with {options:?} while {living} lived");
+        }
+    }
+}
+
+#[test]
+fn a_success_counts_only_for_a_call_that_began_after_the_failure() {
+    let all = instances(["1"]);
+    let is_avoided = || !all[0].health().is_usable(BootTime::now);
+    let (older, failing) = (ServiceCall::begin(&all[0]), ServiceCall::begin(&all[0]));
+    failing.failed();
+    older.succeeded();
+    failing.succeeded();
+    assert!(is_avoided());
+    ServiceCall::begin(&all[0]).succeeded();
+    assert!(!is_avoided());
+}
+
+#[test]
+fn candidates_are_computed_once_for_each_list_and_set_of_options() {
+    let (all, picker) = (instances(["1"; 4]), Picker::new());
+    let zone = |zone| PickOptions::new().with_metadata("zone", zone);
+    let first = picker.candidates(&all, &zone("a"));
+    for other in [zone("b"), zone("a").weighted(true), PickOptions::new().prefer("zone", "a")] {
+        assert!(!Arc::ptr_eq(&first, &picker.candidates(&all, &other)), "{other:?}");
+    }
+    assert!(Arc::ptr_eq(&first, &picker.candidates(&all, &zone("a"))));
+    assert_eq!(id(picker.with_options(&all[1..].into(), &zone("a"))), Some("1"), "the list has changed");
+    let long = "x".repeat(100_000);
+    for n in 0..100 {
+        picker.with_options(&all, &PickOptions::new().with_metadata(&n.to_string(), &long));
+    }
+    assert!(picker.cache.read().expect("no panic").candidates.len() < 50, "the cache is bounded");
 }

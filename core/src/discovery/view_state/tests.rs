@@ -1,6 +1,6 @@
 use super::*;
 use crate::descriptor::Descriptor;
-use crate::error::ErrorKind;
+use crate::error::{Error, ErrorKind};
 use crate::key_value::KeyValue;
 use crate::keyspace::Keyspace;
 use crate::watch::{Change, Snapshot};
@@ -33,27 +33,31 @@ fn a_view_never_shows_instances_that_never_were_together() {
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs })), at(2));
     let gone = instance("old", 4).key;
     updater.update(events(Change::delete(gone, 6), false), at(3));
-    assert_eq!((ids(&updater), updater.state().revision), (vec!["old".to_owned()], 5), "the new one was there before");
+    assert_eq!(
+        (ids(&updater), updater.state().progress.revision),
+        (vec!["old".to_owned()], 5),
+        "the new one was there before"
+    );
     updater.update(events(Change::put(instance("new", 9)), true), at(4));
-    assert_eq!((ids(&updater), updater.state().revision), (vec!["new".to_owned()], 9));
+    assert_eq!((ids(&updater), updater.state().progress.revision), (vec!["new".to_owned()], 9));
 }
 
 #[test]
 fn only_other_instances_are_a_new_version_and_so_is_the_first_reading_of_none() {
     let mut updater = updater();
-    assert_eq!(updater.state().version, 0);
+    assert_eq!(updater.state().progress.version, 0);
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(2));
-    assert_eq!(updater.state().version, 1);
+    assert_eq!(updater.state().progress.version, 1);
     updater.update(events(Change::put(instance("b/c", 6)), true), at(2));
     updater.update(events(Change::put(instance("b/c", 7)), true), at(2));
-    assert_eq!((updater.state().version, updater.state().revision), (2, 7));
+    assert_eq!((updater.state().progress.version, updater.state().progress.revision), (2, 7));
 }
 
 #[test]
 fn a_refusal_lasts_until_the_next_snapshot() {
     let mut updater = updater();
     updater.update(Err(Error::new(ErrorKind::PermissionDenied, "x")), at(6));
-    assert!(updater.state().refusal.is_some());
+    assert!(updater.state().progress.refusal.is_some());
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(7));
-    assert!(updater.state().refusal.is_none());
+    assert!(updater.state().progress.refusal.is_none());
 }

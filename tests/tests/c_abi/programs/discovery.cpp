@@ -107,6 +107,15 @@ static void picked(etcd::Client &client)
     CHECK(view.pick()->id == "one" && view.pick()->id == "one");
     view.report_success(two.info());
     CHECK(view.pick()->id != view.pick()->id);
+
+    const etcd::Metadata near = {{"zone", "b"}};
+    const auto older = view.call({}, near), failing = view.call({}, near);
+    CHECK(older->instance() == two.info() && failing->instance() == two.info());
+    failing->failed();
+    older->succeeded();
+    CHECK(view.pick_with({}, near)->id == "one" && view.call()->instance().id == "one");
+    view.call({near})->succeeded();
+    CHECK(view.pick_with({}, near)->id == "two" && !view.call({{{"zone", "c"}}}));
 }
 
 int main(int argc, char **argv)

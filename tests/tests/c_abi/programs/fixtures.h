@@ -180,6 +180,21 @@ static inline gocore_etcd_service_view *a_service_view(gocore_etcd_client *clien
     return view;
 }
 
+static inline gocore_etcd_service_call *a_service_call(gocore_etcd_client *client)
+{
+    gocore_etcd_registration *registration = a_registration(client);
+    gocore_etcd_service_view *view = a_service_view(client);
+    gocore_etcd_service_call *call = NULL;
+    /* The view may still see an earlier registration go. */
+    while (call == NULL) {
+        EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 60000, NULL, &err));
+        EXPECT(OK, gocore_etcd_service_view_call(view, NULL, &call, &err));
+    }
+    gocore_etcd_service_view_free(view);
+    gocore_etcd_registration_free(registration);
+    return call;
+}
+
 static inline gocore_etcd_config_source *a_config_source(gocore_etcd_client *client)
 {
     gocore_etcd_config_source *source;

@@ -168,6 +168,41 @@ static void without_blocking(gocore_etcd_client *client)
     CHECK(keys_below(client, "/go-core/services/c/billing/") == 0);
 }
 
+static bool passes(void *user_data, char *why, size_t why_len)
+{
+    (void)why;
+    record_call(user_data, 0, (int64_t)why_len, NULL, NULL);
+    return true;
+}
+
+/* The first check runs before the instance is listed, and its user_data is freed once, also after an error. */
+static void checked(gocore_etcd_client *client)
+{
+    static struct record checks;
+    gocore_etcd_descriptor descriptor = described("checked");
+    gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
+    gocore_etcd_registration *registration, *second;
+    record_init(&checks);
+    options.exclusive = 1;
+    options.check = passes;
+    options.check_user_data = &checks;
+    options.check_user_free = on_free;
+    options.check_interval_ms = 3600000;
+    REFUSED("client", gocore_etcd_registry_register(NULL, &descriptor, &options, 0, &registration, &err));
+    not_begun(&checks);
+    EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
+    CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_REGISTERED);
+    EXPECT(OK, gocore_etcd_registration_cancel_wait(registration, 0, &err));
+    CHECK(checks.freed == 1 && until_freed(&checks) == 1);
+    EXPECT(ALREADY_EXISTS, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &second, &err));
+    CHECK(until_freed(&checks) == 1);
+    /* The client's own instance does not stand in the way once it was freed. */
+    gocore_etcd_registration_free(registration);
+    EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
+    gocore_etcd_registration_free(registration);
+    CHECK(until_freed(&checks) == 1);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
@@ -177,6 +212,7 @@ int main(int argc, char **argv)
     described_and_read(client);
     every_state(argv, client);
     without_blocking(client);
+    checked(client);
     close_and_free(client);
     return 0;
 }

@@ -2,7 +2,9 @@
 // state.
 #include "check.hpp"
 
+#include <atomic>
 #include <memory>
+#include <stdexcept>
 #include <thread>
 #include <type_traits>
 #include <vector>
@@ -106,6 +108,38 @@ static void without_blocking(etcd::Client &client)
     done.until(5);
 }
 
+static void checked(etcd::Client &client)
+{
+    Told<std::string> log;
+    const auto logging = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
+        if (std::string(record.message).find("health check") != std::string::npos)
+            log.add(std::string(record.message));
+    });
+    std::atomic<bool> is_up{false};
+    auto alive = std::make_shared<int>();
+    const std::weak_ptr<int> of_check = alive;
+    etcd::HealthCheck health;
+    health.check = [&is_up, alive = std::move(alive)] { return is_up ? true : throw std::runtime_error("no database"); };
+    health.interval = 10ms;
+    health.timeout = 60s;
+    {
+        const auto registration = client.register_service({"cpp/checked", "one", "10.0.0.5:80"}, {0s, 60s}, health);
+        health.check = nullptr;
+        CHECK(registration.state() == etcd::RegistrationState::paused && stored(client, registration).empty());
+        CHECK(log.nth(0).find("it threw: no database") != std::string::npos);
+        Told<etcd::RegistrationState> seen;
+        const auto states = registration.on_state([&](etcd::RegistrationState state) { seen.add(state); });
+        is_up = true;
+        seen.until([](auto state) { return state == etcd::RegistrationState::registered; });
+    }
+    CHECK(of_check.expired());
+
+    Told<etcd::RegistrationState> first;
+    client.register_service_async({"cpp/checked", "two", "10.0.0.5:80"}, {0s, 60s}, {[] { return false; }},
+                                  [&](auto registration, const etcd::Error &) { first.add(registration->state()); });
+    CHECK(first.nth(0) == etcd::RegistrationState::paused);
+}
+
 static void refused(etcd::Client &client)
 {
     const std::string nul("a\0b", 3);
@@ -127,6 +161,7 @@ int main(int argc, char **argv)
     described_and_changed(client);
     contested(argv, client);
     without_blocking(client);
+    checked(client);
     refused(client);
     client.close();
     return 0;

@@ -1,4 +1,4 @@
-//! What the owner of a registration wants, and what its background task has reached. No I/O.
+//! What the owner of a published key wants, and what its background task has reached. No I/O.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -7,13 +7,49 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::Notify;
 
-use crate::descriptor::Descriptor;
-use crate::error::{Error, ErrorKind, Result};
-use crate::lease::Lease;
-use crate::monitoring::{Describe, Monitor};
+use crate::error::{Error, ErrorKind, Result, printable};
+use crate::kv_client::KvClient;
+use crate::lease::{Lease, Ttl};
+use crate::monitoring::Describe;
 use crate::mutex::locked;
 
-/// The state of a registration.
+/// Users configure their logs by this name.
+pub(super) const LOG: &str = "gocore_etcd_core::registry";
+
+/// What to publish, and how.
+pub(crate) struct Plan {
+    pub(crate) subject: Subject,
+    pub(crate) key: Vec<u8>,
+    pub(crate) value: Vec<u8>,
+    pub(crate) ttl: Ttl,
+    /// Whether a key that exists already is left alone.
+    pub(crate) exclusive: bool,
+    /// Whether nobody waits until the key is written.
+    pub(crate) background: bool,
+    /// Whether the key is only written after its health check has passed.
+    pub(crate) is_checked: bool,
+}
+
+/// What a key stands for. Only errors and the log differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Subject {
+    /// An instance of a service.
+    Instance,
+    /// A key in a layout of the user's own.
+    Key,
+}
+
+impl Subject {
+    pub(crate) fn op(self) -> &'static str {
+        self.choose("registry.register", "kv.publish")
+    }
+
+    pub(super) fn choose<T>(self, instance: T, key: T) -> T {
+        if self == Self::Instance { instance } else { key }
+    }
+}
+
+/// The state of a registration, or of a [published key](crate::Kv::publish).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
 #[non_exhaustive]
@@ -28,18 +64,17 @@ pub enum RegistrationState {
     Conflict = 4,
     /// The instance was deregistered, or its client was closed. No other state follows.
     Deregistered = 5,
-    /// The owner has paused the registration: the instance is not in etcd until it is resumed.
+    /// The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends.
     Paused = 6,
 }
 
 /// The status of a registration, shared by its owner, its background task and those that wait for a change.
 ///
-/// A program may keep many thousand registrations, so this is smaller than a channel, and the descriptor is kept as it
-/// is stored in etcd.
+/// A program may keep many thousand registrations, so this is smaller than a channel.
 pub(super) struct Shared {
-    /// The full key of the instance.
-    pub(super) key: String,
-    monitor: Monitor,
+    pub(super) subject: Subject,
+    pub(super) key: Box<[u8]>,
+    pub(super) kv_client: KvClient,
     /// Whether a write of the key may have reached a server. Up to date once the registration has ended.
     pub(super) was_sent: AtomicBool,
     status: Mutex<Status>,
@@ -49,7 +84,7 @@ pub(super) struct Shared {
 
 impl Describe for Shared {
     fn key(&self) -> String {
-        self.key.clone()
+        String::from_utf8_lossy(&self.key).into_owned()
     }
 
     fn state(&self) -> &'static str {
@@ -65,14 +100,14 @@ impl Describe for Shared {
 }
 
 impl Shared {
-    /// `background`: whether nobody waits until the instance is registered.
-    pub(super) fn new(key: String, monitor: Monitor, descriptor: &Descriptor, background: bool) -> Self {
+    pub(super) fn new(plan: &Plan, kv_client: KvClient) -> Self {
         let status = Status {
-            value: descriptor.to_value().into(),
+            value: plan.value.as_slice().into(),
             is_paused: false,
+            is_healthy: (!plan.is_checked).then_some(true),
             version: 1,
             is_ended: false,
-            awaited: u64::from(!background),
+            awaited: u64::from(!plan.background),
             lease: None,
             is_there: false,
             state: RegistrationState::Recovering,
@@ -80,7 +115,13 @@ impl Shared {
             failure: None,
             removed: None,
         };
-        Self { key, monitor, was_sent: AtomicBool::new(false), status: Mutex::new(status), changed: Notify::new() }
+        let (subject, key, status) = (plan.subject, plan.key.as_slice().into(), Mutex::new(status));
+        Self { subject, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
+    }
+
+    /// The key, for the log.
+    pub(super) fn printable_key(&self) -> String {
+        printable(&self.key)
     }
 
     /// The current status. Do not wait while holding it.
@@ -107,7 +148,8 @@ impl Shared {
         self.change(|status| status.state = state);
         match (published, state) {
             (_, RegistrationState::Recovering) => {
-                tracing::warn!(key = self.key, "an instance may be gone: its lease was not renewed in time");
+                let (key, what) = (self.printable_key(), self.subject.choose("an instance", "a published key"));
+                tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
             }
             (RegistrationState::Recovering, _) => self.log_return(),
             _ => {}
@@ -116,8 +158,9 @@ impl Shared {
 
     /// Logs that others see the instance again.
     pub(super) fn log_return(&self) {
-        self.monitor.metrics().registered_again();
-        tracing::info!(key = self.key, "an instance is registered again");
+        self.kv_client.transport().monitor().metrics().registered_again();
+        let what = self.subject.choose("an instance is registered", "a key is published");
+        tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
     }
 
     /// Calls [`Shared::refresh`] after each change of the current lease.
@@ -157,11 +200,13 @@ impl Shared {
 
 /// What the owner wants, and what the background task has reached.
 pub(super) struct Status {
-    /// The newest descriptor, as it is stored in etcd.
+    /// The newest value.
     value: Arc<[u8]>,
-    /// Whether the key must be absent.
+    /// Whether the owner wants the key to be absent.
     is_paused: bool,
-    /// Counts the changes of these two, from 1.
+    /// The verdict of the health check; true without one. None while the task waits for the first.
+    is_healthy: Option<bool>,
+    /// Counts the changes of what etcd should have, from 1.
     version: u64,
     /// The newest version for which somebody waits and which was not tried yet. 0 if there is none.
     awaited: u64,
@@ -185,32 +230,53 @@ pub(super) struct Status {
 impl Status {
     /// The value that the key must have, or None if it must be absent; and the number of this version.
     pub(super) fn newest(&self) -> (Option<Arc<[u8]>>, u64) {
-        ((!self.is_paused).then(|| self.value.clone()), self.version)
+        (self.is_wanted().then(|| self.value.clone()), self.version)
     }
 
-    /// The newest descriptor.
-    pub(super) fn descriptor(&self) -> Descriptor {
-        // What was written from a descriptor can always be read.
-        Descriptor::from_value(&self.value).unwrap_or_default()
+    fn is_wanted(&self) -> bool {
+        !self.is_paused && self.is_healthy == Some(true)
     }
 
-    /// Sets the newest descriptor and returns the number of its version.
-    pub(super) fn replace(&mut self, descriptor: &Descriptor) -> u64 {
-        let value = descriptor.to_value();
+    pub(super) fn value(&self) -> &Arc<[u8]> {
+        &self.value
+    }
+
+    /// Sets the newest value and returns the number of its version.
+    pub(super) fn replace(&mut self, value: Vec<u8>) -> u64 {
         if *value != *self.value {
             self.value = value.into();
             self.begin_version();
         }
+        self.stop_awaiting_check();
         self.version
     }
 
     /// Pauses or resumes the registration, and returns the number of that version.
     pub(super) fn pause(&mut self, is_paused: bool) -> u64 {
-        if self.is_paused != is_paused {
-            self.is_paused = is_paused;
+        let was_wanted = self.is_wanted();
+        self.is_paused = is_paused;
+        if self.is_wanted() != was_wanted {
             self.begin_version();
         }
+        self.stop_awaiting_check();
         self.version
+    }
+
+    /// Sets the verdict of the health check. The first one belongs to the first version.
+    pub(super) fn set_healthy(&mut self, is_healthy: bool) {
+        let was_wanted = self.is_wanted();
+        if self.is_healthy.replace(is_healthy).is_some() && self.is_wanted() != was_wanted {
+            self.version += 1;
+        }
+    }
+
+    pub(super) fn awaits_check(&self) -> bool {
+        self.is_healthy.is_none()
+    }
+
+    /// Somebody waits for the task. So a first check that has not ended counts as failing until it passes.
+    pub(super) fn stop_awaiting_check(&mut self) {
+        self.is_healthy.get_or_insert(false);
     }
 
     fn begin_version(&mut self) {
@@ -235,7 +301,7 @@ impl Status {
         (self.is_there, self.state) = (false, state);
     }
 
-    /// Whether somebody waits for the next attempt, because it is the first one for the newest descriptor.
+    /// Whether somebody waits for the next attempt, because it is the first one for the newest version.
     pub(super) fn take_awaited(&mut self) -> bool {
         std::mem::take(&mut self.awaited) == self.version
     }
@@ -243,6 +309,11 @@ impl Status {
     /// Whether the background task has stopped writing the key.
     pub(super) fn has_ended(&self) -> bool {
         self.state == RegistrationState::Deregistered
+    }
+
+    /// Whether the key will never be written again.
+    pub(super) fn is_final(&self) -> bool {
+        self.is_ended || self.has_ended() || self.state == RegistrationState::Conflict
     }
 
     /// Whether etcd does not have the newest version yet.
@@ -275,11 +346,12 @@ impl Status {
     }
 
     /// The result of storing this version; None while that is open.
-    pub(super) fn outcome(&self, version: u64) -> Option<Result<()>> {
+    pub(super) fn outcome(&self, subject: Subject, version: u64) -> Option<Result<()>> {
         match (self.state, &self.failure) {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),
             (RegistrationState::Deregistered, _) => {
-                Some(Err(Error::new(ErrorKind::Closed, "registration").with_detail("it was deregistered")))
+                let why = subject.choose("it was deregistered", "it was unpublished");
+                Some(Err(Error::new(ErrorKind::Closed, subject.op()).with_detail(why)))
             }
             _ if self.stored >= version => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.
@@ -317,6 +389,9 @@ impl RegistrationChanges {
 
 impl fmt::Debug for RegistrationChanges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RegistrationChanges").field("key", &self.shared.key).field("last", &self.last).finish()
+        f.debug_struct("RegistrationChanges")
+            .field("key", &self.shared.printable_key())
+            .field("last", &self.last)
+            .finish()
     }
 }

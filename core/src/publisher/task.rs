@@ -1,12 +1,11 @@
-//! The background task of a registration. It keeps the newest descriptor in etcd, under a lease that is renewed.
+//! The background task of a publisher. It keeps the newest value in etcd, under a lease that is renewed.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Shared;
+use super::departures::Departures;
 use super::ownership::{Basis, Found, Ownership};
-use super::status::{RegistrationState, Status};
-use crate::client::Client;
+use super::status::{LOG, Plan, RegistrationState, Shared, Status, Subject};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::key_value::KeyValue;
@@ -24,14 +23,18 @@ use crate::watch::{WATCH_DELAY, Watch, Watches};
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-pub(super) struct Publisher {
-    kv_client: KvClient,
+pub(super) struct Task {
     leases: Leases,
     watches: Watches,
     tasks: Tasks,
     shared: Arc<Shared>,
     ttl: Ttl,
     exclusive: bool,
+    /// Whether the caller still waits to learn from etcd whether the key can be written.
+    owes_verdict: bool,
+    /// Earlier publishers of this client whose key must be gone before the first write.
+    predecessors: Vec<Arc<Shared>>,
+    departures: Arc<Departures>,
     ownership: Ownership,
     /// The current lease, and earlier ones that the key may still be under.
     lease: Option<Lease>,
@@ -41,22 +44,34 @@ pub(super) struct Publisher {
     _listed: Listed,
 }
 
-impl Publisher {
-    pub(super) fn new(client: &Client, shared: Arc<Shared>, ttl: Ttl, exclusive: bool) -> Self {
+impl Task {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        (leases, watches, tasks): (Leases, Watches, Tasks),
+        departures: Arc<Departures>,
+        plan: &Plan,
+    ) -> Self {
         Self {
-            kv_client: client.kv_client().clone().named("registry.register"),
-            leases: client.renewed_leases().clone(),
-            watches: client.watches().clone(),
-            tasks: client.tasks().clone(),
-            _listed: client.monitor().list(Kind::Instance, shared.clone()),
+            leases,
+            watches,
+            tasks,
+            _listed: shared.kv_client.transport().monitor().list(Kind::Instance, shared.clone()),
             shared,
-            ttl,
-            exclusive,
-            ownership: Ownership::new(exclusive),
+            ttl: plan.ttl,
+            exclusive: plan.exclusive,
+            owes_verdict: !plan.background,
+            predecessors: if plan.exclusive { departures.of(&plan.key) } else { Vec::new() },
+            departures,
+            ownership: Ownership::new(plan.exclusive),
             lease: None,
             earlier: Vec::new(),
             watch: None,
         }
+    }
+
+    /// For a request that may take this long.
+    fn kv_client(&self, timeout: Duration) -> KvClient {
+        self.shared.kv_client.clone().until(Deadline::after(timeout))
     }
 
     /// Runs until the registration ends, then removes it from etcd.
@@ -77,7 +92,7 @@ impl Publisher {
         Box::pin(self.remove(why)).await;
     }
 
-    /// Acts on what was found, until the newest descriptor is in etcd. If the registration ends first, returns why.
+    /// Acts on what was found, until the newest value is in etcd. If the registration ends first, returns why.
     async fn settle(&mut self, found: Found) -> Option<&'static str> {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
@@ -89,18 +104,22 @@ impl Publisher {
         }
     }
 
-    /// Publishes the newest descriptor, with pauses after failures. Never returns if another process has the id.
+    /// Publishes the newest value, with pauses after failures. Never returns if another process has the id.
     async fn publish(&mut self, found: Found) {
         if let Found::Taken(other) = found {
             self.give_way(&other).await;
         }
+        for predecessor in std::mem::take(&mut self.predecessors) {
+            predecessor.until(|status| status.removed).await;
+        }
+        self.shared.until(|status| (!status.awaits_check()).then_some(())).await;
         let tasks = self.tasks.clone();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let awaited = self.shared.status().take_awaited();
             match tasks.limit(awaited).run(Box::pin(self.attempt())).await {
                 Ok(None) => {
-                    // The watch on the key starts after this. Until then, only a newer descriptor matters.
+                    // The watch on the key starts after this. Until then, only a newer value matters.
                     let outdated = self.shared.until(|status| status.is_outdated().then_some(()));
                     return tokio::time::timeout(WATCH_DELAY, outdated).await.unwrap_or_default();
                 }
@@ -111,16 +130,18 @@ impl Publisher {
         }
     }
 
-    /// [`Publisher::write`], whose failure is published.
+    /// [`Task::write`], whose failure is published.
     async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
         let (_, version) = self.shared.status().newest();
         self.write().await.inspect_err(|error| {
             // Perhaps nobody waits for this error, and only a person can correct its cause.
             let is_news = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
+            let key = self.shared.printable_key();
             if is_news && !error.is_retryable() {
-                tracing::warn!(%error, key = self.shared.key, "an instance cannot be registered; trying again");
+                let what = self.shared.subject.choose("an instance cannot be registered", "a key cannot be published");
+                tracing::warn!(target: LOG, %error, key, "{what}; trying again");
             } else {
-                tracing::debug!(%error, key = self.shared.key, "registering failed, will be tried again");
+                tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
             }
             self.shared.change(|status| status.fail(version, error.clone()));
         })
@@ -140,44 +161,51 @@ impl Publisher {
         self.shared.change(|status| status.removed = Some(removed));
     }
 
-    /// Deletes the key of a paused registration, and keeps the lease.
-    async fn withdraw(&mut self, version: u64) -> Result<()> {
+    /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration begins paused and
+    /// another process has the key, returns its value.
+    async fn withdraw(&mut self, version: u64) -> Result<Option<Vec<u8>>> {
         let shared = self.shared.clone();
-        let key = shared.key.as_str();
-        while self.ownership.may_be_there() {
+        let key = &*shared.key;
+        // The request also shows whether etcd is available and permits writing the key.
+        while self.ownership.may_be_there() || self.owes_verdict {
             let unchanged = match self.ownership.basis() {
                 Basis::At(revision) => Compare::mod_revision(key, Cmp::Equal, revision),
                 Basis::Absent | Basis::Anything => Compare::absent(key),
             };
             let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
-            let kv_client = self.kv_client.clone().until(Deadline::after(self.kv_client.request_timeout()));
+            let kv_client = self.kv_client(shared.kv_client.request_timeout());
             // A late copy finds another revision of the key, and changes nothing.
             let result = kv_client.commit(txn, CallKind::Repeatable).await?;
             // If it has succeeded, there is none.
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
+            if std::mem::take(&mut self.owes_verdict)
+                && let Some(other) = found.as_ref().filter(|found| self.exclusive && !self.ownership.is_ours(found))
+            {
+                return Ok(Some(other.value.clone()));
+            }
             self.ownership.withdrawn(found.as_ref(), result.revision);
             // A write whose answer was lost may still arrive.
-            self.watch.get_or_insert_with(|| self.watches.changes_after(key.as_bytes(), result.revision));
+            self.watch.get_or_insert_with(|| self.watches.changes_after(key, result.revision));
         }
         self.end_earlier_leases();
         self.shared.change(|status| status.set_withdrawn(version));
-        Ok(())
+        Ok(None)
     }
 
-    /// Writes the newest descriptor under the current lease, or a new one. If another process has registered the id,
+    /// Writes the newest value under the current lease, or a new one. If another process has registered the id,
     /// returns the value of its instance.
     async fn write(&mut self) -> Result<Option<Vec<u8>>> {
         let mut has_lost_lease = false;
         loop {
             let wanted = self.shared.status().newest();
             if let (None, version) = wanted {
-                return self.withdraw(version).await.map(|()| None);
+                return self.withdraw(version).await;
             }
             let lease = self.held_lease().await?;
             let (Some(value), version) = self.shared.status().newest() else { continue };
-            let timeout = self.kv_client.request_timeout();
+            let timeout = self.shared.kv_client.request_timeout();
             let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_TIMEOUT) };
-            let kv_client = self.kv_client.clone().until(Deadline::after(timeout));
+            let kv_client = self.kv_client(timeout);
             let txn = self.writing(&value, lease.id());
             let written = kv_client.commit_observed(txn, CallKind::Write, &self.shared.was_sent).await;
             let revision = match written {
@@ -218,9 +246,9 @@ impl Publisher {
         }
     }
 
-    /// The transaction that writes the descriptor, unless somebody else has written the key since it was last seen.
+    /// The transaction that writes the value, unless somebody else has written the key since it was last seen.
     fn writing(&self, value: &[u8], lease: i64) -> Txn {
-        let key = self.shared.key.as_str();
+        let key = &*self.shared.key;
         let put = Txn::new().then(Op::put_under(key, value, lease));
         match self.ownership.basis() {
             Basis::Anything => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
@@ -232,9 +260,10 @@ impl Publisher {
 
     fn stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
         self.ownership.stored(revision, value);
+        self.owes_verdict = false;
         // After an outage, the watch would begin with a snapshot, which may be older than this write.
         if self.watch.as_ref().is_none_or(Watch::needs_snapshot) {
-            self.watch = Some(self.watches.changes_after(self.shared.key.as_bytes(), revision));
+            self.watch = Some(self.watches.changes_after(&self.shared.key, revision));
         }
         self.end_earlier_leases();
         if self.shared.change(|status| status.set_stored(version)) {
@@ -251,8 +280,13 @@ impl Publisher {
     /// Logs whose instance the first write of a registration replaces.
     fn warn_of_replaced(&self, found: Option<&KeyValue>) {
         if let Some(found) = found.filter(|found| !self.ownership.was_stored() && !self.ownership.is_ours(found)) {
-            let (key, address) = (&self.shared.key, address_in(&found.value));
-            tracing::warn!(key, address, "this registration replaces an instance that had the same id");
+            let subject = self.shared.subject;
+            let (key, address) = (self.shared.printable_key(), address_in(subject, &found.value));
+            let what = subject.choose(
+                "this registration replaces an instance that had the same id",
+                "a published key replaces one that existed",
+            );
+            tracing::warn!(target: LOG, key, address, "{what}");
         }
     }
 
@@ -268,7 +302,7 @@ impl Publisher {
         if let Some(lease) = &self.lease {
             return Ok(lease.clone());
         }
-        let kv_client = self.kv_client.clone().until(Deadline::after(self.kv_client.request_timeout()));
+        let kv_client = self.kv_client(self.shared.kv_client.request_timeout());
         let lease = self.leases.grant(&kv_client, self.ttl, Purpose::Registration).await?;
         self.ownership.granted(lease.id());
         self.shared.status().lease = Some(lease.clone());
@@ -276,7 +310,7 @@ impl Publisher {
         Ok(lease)
     }
 
-    /// Waits until the key must be written again (for a newer descriptor, a lost lease, or a change of the key by
+    /// Waits until the key must be written again (for a newer value, a lost lease, or a change of the key by
     /// somebody else), another process has taken the id, or the registration ends.
     async fn until_changed(&mut self) -> Found {
         if self.shared.status().state() == RegistrationState::Paused {
@@ -291,7 +325,8 @@ impl Publisher {
             match lease.why_lost() {
                 Some(CLOSED) => return Found::Outdated,
                 Some(why) => {
-                    tracing::warn!(key = shared.key, why, "the lease of a registration is over");
+                    let what = shared.subject.choose("a registration", "a published key");
+                    tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} is over");
                     break;
                 }
                 None => {}
@@ -346,13 +381,15 @@ impl Publisher {
     async fn give_way(&mut self, other: &[u8]) {
         let is_refused = self.exclusive && !self.ownership.was_stored();
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
-        let address = address_in(other);
-        let why = format!("another process has registered the same id, with the address {address}");
-        let error = Error::new(kind, self.kv_client.op()).with_key(&self.shared.key).with_detail(why);
-        tracing::warn!(key = self.shared.key, address, "another process has registered the same id; this one stops");
+        let subject = self.shared.subject;
+        let what = subject.choose("another process has registered the same id", "another process has written the key");
+        let address = address_in(subject, other);
+        let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));
+        let error = Error::new(kind, subject.op()).with_key(&self.shared.key).with_detail(why);
+        tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this one stops");
         self.watch = None;
         for lease in self.earlier.drain(..).chain(self.lease.take()) {
-            self.leases.end_in_background(lease, "another process has registered the same id");
+            self.leases.end_in_background(lease, what);
         }
         self.shared.change(|status| {
             status.fail(u64::MAX, error);
@@ -362,13 +399,14 @@ impl Publisher {
     }
 }
 
-/// The address of an instance that another program has written, for people.
-fn address_in(value: &[u8]) -> String {
-    Descriptor::from_value(value)
-        .map_or_else(|_| "(unreadable)".to_owned(), |other| printable(other.address.as_bytes()))
+/// The address of an instance that another program has written, for people. The values of other keys may be secret.
+fn address_in(subject: Subject, value: &[u8]) -> Option<String> {
+    let address = |other: Descriptor| printable(other.address.as_bytes());
+    (subject == Subject::Instance)
+        .then(|| Descriptor::from_value(value).map_or_else(|_| "(unreadable)".to_owned(), address))
 }
 
-impl Drop for Publisher {
+impl Drop for Task {
     /// Publishes the end if `run` could not, because the client ran out of time or the runtime has ended. Otherwise
     /// callers would wait forever.
     fn drop(&mut self) {
@@ -378,5 +416,6 @@ impl Drop for Publisher {
                 status.removed = Some(false);
             });
         }
+        self.departures.remove(&self.shared);
     }
 }

@@ -1,0 +1,153 @@
+//! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what their
+//! results mean.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use gocore_etcd_core::{Error, ErrorKind, HealthCheck};
+use http::Uri;
+use tokio::io::AsyncReadExt;
+use tokio::process::Command;
+use tracing_subscriber::field::MakeExt;
+use tracing_subscriber::fmt::format::debug_fn;
+
+use crate::failure::Outcome;
+use crate::http::{self as web, Tls};
+use crate::settings::duration;
+
+/// How soon a failed check is repeated, so that a service is found soon after its start.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How much of a command's standard error is kept for the reason.
+const MAX_MESSAGE: u64 = 1024;
+
+#[derive(Args)]
+pub(super) struct Checks {
+    /// Register only while this URL answers with a status of 200 to 299 (http://, https://), or accepts connections
+    /// (tcp://HOST:PORT)
+    #[arg(long, value_name = "URL", value_parser = url)]
+    check: Option<Uri>,
+    /// Register only while this shell command exits with 0
+    #[arg(long, value_name = "COMMAND")]
+    check_command: Option<OsString>,
+    /// The time between two checks
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5s")]
+    check_interval: Duration,
+    /// How long a check may take
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "2s")]
+    check_timeout: Duration,
+    /// How many checks in a row must fail before the instance is deregistered
+    #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(u32).range(1..))]
+    check_failures: u32,
+    /// The CA certificates for an https check, instead of those of the system
+    #[arg(long, value_name = "FILE", requires = "check")]
+    check_cacert: Option<PathBuf>,
+}
+
+fn url(text: &str) -> Result<Uri, String> {
+    let uri: Uri = text.parse().map_err(|error| format!("{error}"))?;
+    match (uri.scheme_str(), uri.host(), uri.port_u16()) {
+        (Some("http" | "https"), Some(_), _) | (Some("tcp"), Some(_), Some(_)) => Ok(uri),
+        _ => Err("only http://host:port/path, https://host:port/path and tcp://host:port can be checked".to_owned()),
+    }
+}
+
+impl Checks {
+    /// None if there is nothing to check.
+    pub(super) fn health_check(self) -> Outcome<Option<HealthCheck>> {
+        let Self { check: uri, check_command: command, .. } = self;
+        if uri.is_none() && command.is_none() {
+            return Ok(None);
+        }
+        let uses_tls = uri.as_ref().is_some_and(|uri| uri.scheme_str() == Some("https"));
+        let refused =
+            |why| Error::new(ErrorKind::InvalidArgument, "register").with_detail(format!("--check-cacert: {why}"));
+        let tls = uses_tls.then(|| Tls::new(self.check_cacert.as_deref())).transpose().map_err(refused)?;
+        let targets = Arc::new((uri, tls, command));
+        let check = HealthCheck::new(move || {
+            let targets = targets.clone();
+            async move {
+                let (uri, tls, command) = &*targets;
+                if let Some(uri) = uri {
+                    check_url(uri, tls.as_ref()).await.map_err(|why| format!("{uri} {why}"))?;
+                }
+                match command {
+                    Some(command) => check_command(command).await.map_err(|why| format!("--check-command {why}")),
+                    None => Ok(()),
+                }
+            }
+        });
+        let interval = self.check_interval.max(Duration::from_millis(1));
+        let check = check.interval(interval).retry_interval(interval.min(RETRY_INTERVAL));
+        Ok(Some(check.timeout(self.check_timeout).failure_threshold(self.check_failures)))
+    }
+}
+
+async fn check_url(uri: &Uri, tls: Option<&Tls>) -> Result<(), String> {
+    let failed = |why| format!("failed: {why}");
+    if uri.scheme_str() == Some("tcp") {
+        return web::connect(uri).await.map(drop).map_err(failed);
+    }
+    let status = web::request(uri, tls).await.map_err(failed)?.status();
+    if status.is_success() { Ok(()) } else { Err(format!("answered {status}")) }
+}
+
+async fn check_command(script: &OsString) -> Result<(), String> {
+    let mut command = Command::new("/bin/sh");
+    command.arg("-c").arg(script).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0);
+    let mut child = command.spawn().map_err(|error| format!("could not be started: {error}"))?;
+    let group = child.id().and_then(|id| i32::try_from(id).ok()).map(ProcessGroup);
+    let (stderr, mut message) = (child.stderr.take(), Vec::new());
+    let reading = async {
+        if let Some(mut stderr) = stderr {
+            // The message is only an addition to the exit status.
+            let _ = (&mut stderr).take(MAX_MESSAGE).read_to_end(&mut message).await;
+            let _ = tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await;
+        }
+        std::future::pending().await
+    };
+    let status = tokio::select! {
+        biased;
+        status = reading => status,
+        status = child.wait() => status.map_err(|error| format!("could not be awaited: {error}"))?,
+    };
+    drop(group);
+    match String::from_utf8_lossy(&message).trim() {
+        _ if status.success() => Ok(()),
+        "" => Err(format!("failed ({status})")),
+        message => Err(format!("failed ({status}): {message}")),
+    }
+}
+
+/// The processes of one check. Dropping this kills what is left of them, also at the check's timeout.
+struct ProcessGroup(i32);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        let group = -self.0;
+        // SAFETY: the call takes no pointer.
+        if unsafe { libc::kill(group, libc::SIGKILL) } == 0 {
+            // This process is a subreaper, so orphans of the check become its children.
+            // SAFETY: the status may be NULL.
+            let reap = move || while unsafe { libc::waitpid(group, std::ptr::null_mut(), 0) } > 0 {};
+            drop(std::thread::Builder::new().spawn(reap));
+        }
+    }
+}
+
+/// Prints each change of the check, and why the instance cannot be registered. With `--verbose`, the whole log is printed
+/// already, and this has no effect.
+pub(super) fn show_log() {
+    let fields = debug_fn(|line, field, value| match field.name() {
+        "message" => write!(line, "gocore-etcd: {value:?}"),
+        "key" => Ok(()),
+        _ => write!(line, ": {value:?}"),
+    });
+    let log = tracing_subscriber::fmt().without_time().with_level(false).with_target(false).with_ansi(false);
+    let log = log.with_env_filter("gocore_etcd_core::registry=warn,gocore_etcd_core::registry::health_check=info");
+    drop(log.fmt_fields(fields.delimited("")).with_writer(std::io::stderr).try_init());
+}

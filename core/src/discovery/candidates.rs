@@ -1,0 +1,153 @@
+//! The instances that a pick's options accept, and the choice among them. No I/O, and no lock.
+
+use std::cell::LazyCell;
+use std::hash::Hasher;
+use std::sync::Arc;
+
+use siphasher::sip::SipHasher13;
+
+use super::listed_instance::ListedInstance;
+use super::turns::{self, GOLDEN_RATIO, Turns};
+use crate::descriptor::Descriptor;
+use crate::time::BootTime;
+
+/// How often a weighted pick draws an avoided instance before it looks at all instances.
+const MAX_DRAWS: usize = 32;
+
+type Instances = [Arc<ListedInstance>];
+
+/// Positions in one list of instances. All methods must get that list.
+#[derive(Debug)]
+pub(super) struct Candidates {
+    /// The preferred instances, and the others.
+    tiers: [Group; 2],
+    /// Both together and without weights, for when all are avoided.
+    all: Group,
+}
+
+/// Instances that share calls.
+#[derive(Debug)]
+struct Group {
+    positions: Vec<usize>,
+    /// The sum of the weights up to and including each instance. Empty if the shares are equal.
+    sums: Vec<f64>,
+    /// Identifies the group's turns.
+    number: u64,
+}
+
+impl Candidates {
+    pub(super) fn new(
+        instances: &Instances,
+        accepts: impl Fn(&Descriptor) -> bool,
+        prefers: impl Fn(&Descriptor) -> bool,
+        weighted: bool,
+    ) -> Self {
+        let mut accepted: Vec<usize> = (0..instances.len()).filter(|at| accepts(&instances[*at])).collect();
+        let has_weight = |at: &usize| instances[*at].weight() > 0.0;
+        let weighted = weighted && accepted.iter().any(has_weight);
+        if weighted {
+            // An instance with the weight 0 does not stand in for those that are avoided.
+            accepted.retain(has_weight);
+        }
+        let (preferred, others) = accepted.iter().partition(|at| prefers(&instances[**at]));
+        let tiers = [preferred, others].map(|positions| Group::new(instances, positions, weighted));
+        Self { tiers, all: Group::new(instances, accepted, false) }
+    }
+
+    /// Roughly how many bytes it takes.
+    pub(super) fn size(&self) -> usize {
+        size_of::<Self>() + self.all.positions.len() * 3 * size_of::<usize>()
+    }
+
+    /// The next instance that is not avoided. If all are, they get equal shares: a dead instance with a large weight
+    /// would keep calls from reaching a living one.
+    pub(super) fn in_turn<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
+        let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, turns));
+        usable.or_else(|| self.all.next(instances, turns))
+    }
+
+    /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
+    /// calls that fail go through all instances, and find a living one.
+    pub(super) fn by_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
+        let usable = self.tiers.iter().find_map(|tier| tier.usable_for(instances, key));
+        usable.or_else(|| self.all.members(instances).min_by_key(|instance| instance.health().retry_at()))
+    }
+}
+
+impl Group {
+    fn new(instances: &Instances, positions: Vec<usize>, weighted: bool) -> Self {
+        let members = || positions.iter().map(|at| &*instances[*at]);
+        let mut sum = 0.0;
+        let add = |instance: &ListedInstance| {
+            sum += instance.weight();
+            sum
+        };
+        let sums = if weighted { members().map(add).collect() } else { Vec::new() };
+        Self { number: turns::number_of(members()), positions, sums }
+    }
+
+    fn is_weighted(&self) -> bool {
+        !self.sums.is_empty()
+    }
+
+    fn members<'a>(&self, instances: &'a Instances) -> impl Iterator<Item = &'a ListedInstance> {
+        self.positions.iter().map(|at| &*instances[*at])
+    }
+
+    /// The instance whose turn it is, avoided or not.
+    fn next<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
+        let last = self.positions.len().checked_sub(1)?;
+        let turn = turns.next_in(self.number);
+        let chosen = self.sums.last().map_or(turn % self.positions.len(), |total| {
+            // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
+            let point = unit((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
+            self.sums.partition_point(|sum| *sum <= point).min(last)
+        });
+        Some(&instances[self.positions[chosen]])
+    }
+
+    fn next_usable<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
+        let now = LazyCell::new(BootTime::now);
+        let is_usable = |instance: &ListedInstance| instance.health().is_usable(|| *now);
+        // This is quick, unless nearly all are avoided.
+        self.members(instances).find(|instance| is_usable(instance))?;
+        let draws = if self.is_weighted() { MAX_DRAWS } else { self.positions.len() };
+        let mut drawn = std::iter::from_fn(|| self.next(instances, turns)).take(draws);
+        drawn.find(|instance| instance.health().take(|| *now)).or_else(|| {
+            // The avoided instances have nearly all the weight.
+            let usable = self.positions.iter().copied().filter(|at| is_usable(&instances[*at])).collect();
+            let rest = Self::new(instances, usable, self.is_weighted());
+            let mut tried = rest.next(instances, turns).into_iter().chain(rest.members(instances));
+            tried.find(|instance| instance.health().take(|| *now))
+        })
+    }
+
+    /// Each instance draws a number for the key, and the highest one wins (weighted rendezvous hashing).
+    fn usable_for<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
+        let now = LazyCell::new(BootTime::now);
+        let weight = |instance: &ListedInstance| if self.is_weighted() { instance.weight() } else { 1.0 };
+        loop {
+            let usable = self.members(instances).filter(|instance| instance.health().is_usable(|| *now));
+            let draws = usable.map(|instance| (draw(key, &instance.id).ln() / weight(instance), instance));
+            let (_, chosen) = draws.max_by(|(a, _), (b, _)| a.total_cmp(b))?;
+            // If another call was faster, the instance is no longer usable.
+            if chosen.health().take(|| *now) {
+                return Some(chosen);
+            }
+        }
+    }
+}
+
+/// The number that an instance draws for a key: above 0 and below 1, and the same in every process and version.
+fn draw(key: &str, id: &str) -> f64 {
+    let mut hasher = SipHasher13::new();
+    for part in [key.as_bytes(), b"\0", id.as_bytes()] {
+        hasher.write(part);
+    }
+    unit(hasher.finish()).max(f64::MIN_POSITIVE)
+}
+
+/// From 0 to below 1.
+fn unit(number: u64) -> f64 {
+    (number >> 11) as f64 / (1_u64 << 53) as f64
+}

@@ -1,0 +1,52 @@
+//! One call of an instance, whose result the view takes into account.
+
+use std::sync::Arc;
+
+use super::listed_instance::{Health, ListedInstance};
+use crate::descriptor::Descriptor;
+use crate::time::BootTime;
+
+/// A call of one instance, from [`ServiceView::call`](super::ServiceView::call). Report its result with
+/// [`succeeded`](Self::succeeded) or [`failed`](Self::failed). Dropping it reports nothing.
+#[derive(Debug)]
+pub struct ServiceCall {
+    instance: Descriptor,
+    health: Arc<Health>,
+    /// How many failures the instance had when the call began.
+    failures: u64,
+}
+
+impl ServiceCall {
+    pub(super) fn begin(listed: &ListedInstance) -> Self {
+        let health = listed.health().clone();
+        Self { instance: Descriptor::clone(listed), failures: health.failures(), health }
+    }
+
+    /// The instance to call.
+    pub fn instance(&self) -> &Descriptor {
+        &self.instance
+    }
+
+    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
+    /// this call began.
+    pub fn succeeded(&self) {
+        if self.health.succeeded(self.failures) {
+            log_recovery(&self.instance);
+        }
+    }
+
+    /// Reports that the call has failed, as [`ServiceView::report_failure`](super::ServiceView::report_failure) does.
+    pub fn failed(&self) {
+        if self.health.failed(BootTime::now()) {
+            log_failure(&self.instance);
+        }
+    }
+}
+
+pub(super) fn log_failure(Descriptor { name, id, address, .. }: &Descriptor) {
+    tracing::info!(name, id, address, "calls of an instance fail; it is avoided");
+}
+
+pub(super) fn log_recovery(Descriptor { name, id, address, .. }: &Descriptor) {
+    tracing::info!(name, id, address, "calls of an instance succeed again");
+}

@@ -1,0 +1,191 @@
+//! Keeps a key in etcd while its owner lives, and restores it when it disappears. Registered instances and published
+//! keys are both built on this.
+//!
+//! - `status`: what the owner wants, and what has been reached
+//! - `ownership`: whether the key in etcd is ours
+//! - `task`: the background task that writes the key
+//! - `departures`: the keys that are being removed
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use self::departures::Departures;
+use self::status::Shared;
+pub(crate) use self::status::{Plan, Subject};
+pub use self::status::{RegistrationChanges, RegistrationState};
+use self::task::Task;
+use crate::error::{Error, ErrorKind, Result};
+use crate::kv_client::KvClient;
+use crate::lease::{Lease, Leases};
+use crate::tasks::Tasks;
+use crate::time::Deadline;
+use crate::watch::Watches;
+
+mod departures;
+mod ownership;
+mod status;
+mod task;
+
+/// Starts the publishers of one client.
+#[derive(Debug)]
+pub(crate) struct Publishers {
+    kv_client: KvClient,
+    tasks: Tasks,
+    leases: Leases,
+    watches: Watches,
+    departures: Arc<Departures>,
+}
+
+impl Publishers {
+    pub(crate) fn new(kv_client: KvClient, tasks: Tasks, leases: Leases, watches: Watches) -> Self {
+        Self { kv_client, tasks, leases, watches, departures: Arc::default() }
+    }
+
+    /// Starts to publish in the background.
+    pub(crate) fn start(&self, plan: Plan) -> Publisher {
+        let shared = Arc::new(Shared::new(&plan, self.kv_client.clone().named(plan.subject.op())));
+        let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
+        let task = Task::new(shared.clone(), parts, self.departures.clone(), &plan);
+        self.tasks.spawn_plain(Box::new(task).run());
+        Publisher { shared, departures: self.departures.clone(), removed: OnceLock::new() }
+    }
+}
+
+/// A key that is kept in etcd. Dropping it removes the key in the background.
+pub(crate) struct Publisher {
+    shared: Arc<Shared>,
+    departures: Arc<Departures>,
+    removed: OnceLock<Result<()>>,
+}
+
+impl Publisher {
+    /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has confirmed
+    /// that it could be. `timeout`: None for the client's request timeout.
+    ///
+    /// # Errors
+    /// After an error, the publisher has ended.
+    pub(crate) async fn established(&self, timeout: Option<Duration>) -> Result<()> {
+        let shared = &self.shared;
+        let timeout = timeout.unwrap_or(shared.kv_client.request_timeout());
+        let deadline = Deadline::after(timeout);
+        // A slow check leaves half of the time to etcd.
+        let checked = shared.until(|status| (!status.awaits_check() || status.has_ended()).then_some(()));
+        if Deadline::after(timeout / 2).limit(checked).await.is_err() {
+            shared.change(|status| status.stop_awaiting_check());
+        }
+        let Err(error) = stored(shared, shared.subject.op(), 1, deadline).await else { return Ok(()) };
+        // A request in flight is given up before the state changes. Then it is known whether it was sent.
+        self.end();
+        shared.until(|status| status.has_ended().then_some(())).await;
+        Err(error.with_maybe_applied(shared.was_sent.load(Ordering::Relaxed)))
+    }
+
+    pub(crate) fn key(&self) -> &[u8] {
+        &self.shared.key
+    }
+
+    /// The newest value, even if it is not in etcd yet.
+    pub(crate) fn value(&self) -> Arc<[u8]> {
+        self.shared.status().value().clone()
+    }
+
+    pub(crate) fn lease_id(&self) -> i64 {
+        self.shared.status().lease.as_ref().map_or(0, Lease::id)
+    }
+
+    pub(crate) fn state(&self) -> RegistrationState {
+        self.shared.status().state()
+    }
+
+    pub(crate) fn changes(&self) -> RegistrationChanges {
+        RegistrationChanges::new(self.shared.clone())
+    }
+
+    pub(crate) fn health_reporter(&self) -> HealthReporter {
+        HealthReporter(self.shared.clone())
+    }
+
+    /// Replaces the value by what `change` makes of it. The change counts when this returns; the future waits until etcd
+    /// has it.
+    pub(crate) fn update(&self, op: &'static str, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result<Stored> {
+        let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
+        Ok(self.stored(op, version))
+    }
+
+    /// Pauses or resumes. The change counts when this returns; the future waits until etcd has it.
+    pub(crate) fn pause(&self, op: &'static str, is_paused: bool) -> Stored {
+        self.stored(op, self.shared.change(|status| status.pause(is_paused)))
+    }
+
+    fn stored(&self, op: &'static str, version: u64) -> Stored {
+        let shared = self.shared.clone();
+        Box::pin(async move { stored(&shared, op, version, Deadline::after(shared.kv_client.request_timeout())).await })
+    }
+
+    /// Removes the key and revokes its lease. A later call returns the result of the first.
+    pub(crate) async fn remove(&self, op: &'static str) -> Result<()> {
+        self.end();
+        if let Some(result) = self.removed.get() {
+            return result.clone();
+        }
+        let deadline = Deadline::after(self.shared.kv_client.request_timeout());
+        let removed = deadline.limit(self.shared.until(|status| status.removed)).await;
+        let result = || {
+            if removed.is_ok_and(|removed| removed) {
+                return Ok(());
+            }
+            let ttl = self.shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
+            let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.shared.key).with_retryable(false);
+            Err(error.with_detail(format!("etcd is away: the lease ends by itself, {ttl} s after its last renewal")))
+        };
+        self.removed.get_or_init(result).clone()
+    }
+
+    fn end(&self) {
+        self.shared.change(|status| {
+            // With the status locked, so that the task cannot leave the list before it is in it.
+            if !std::mem::replace(&mut status.is_ended, true) && status.removed.is_none() {
+                self.departures.add(&self.shared);
+            }
+        });
+    }
+}
+
+impl Drop for Publisher {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+/// Waits until a change is in etcd.
+pub(crate) type Stored = futures_util::future::BoxFuture<'static, Result<()>>;
+
+/// Waits until this version, or a newer one, is in etcd.
+async fn stored(shared: &Shared, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
+    if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.subject, version))).await {
+        return outcome.map_err(|error| error.with_op(op).or_key(&shared.key));
+    }
+    let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);
+    let cause = shared.status().last_error().cloned();
+    Err(match (shared.kv_client.transport().why_unavailable(), cause) {
+        (Some(why), _) => error.with_source(why),
+        (None, Some(cause)) => error.with_source(cause),
+        (None, None) => error.with_detail("no answer"),
+    })
+}
+
+/// Passes the results of a health check to a publisher. It does not keep the key published.
+pub(crate) struct HealthReporter(Arc<Shared>);
+
+impl HealthReporter {
+    /// The key is in etcd while it is healthy and its owner has not paused it.
+    pub(crate) fn report(&self, is_healthy: bool) {
+        self.0.change(|status| status.set_healthy(is_healthy));
+    }
+
+    /// Waits until the key will never be written again.
+    pub(crate) async fn ended(&self) {
+        self.0.until(|status| status.is_final().then_some(())).await;
+    }
+}

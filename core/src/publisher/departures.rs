@@ -1,0 +1,40 @@
+//! The keys of a client that their owners have given up and that may still be in etcd.
+//!
+//! An exclusive publisher waits for them. Otherwise it would be refused because of a key that its own client is about to
+//! remove.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex};
+
+use super::status::Shared;
+use crate::mutex::locked;
+
+#[derive(Default)]
+pub(super) struct Departures(Mutex<BTreeMap<Vec<u8>, Vec<Arc<Shared>>>>);
+
+impl Departures {
+    pub(super) fn add(&self, shared: &Arc<Shared>) {
+        locked(&self.0).entry(shared.key.to_vec()).or_default().push(shared.clone());
+    }
+
+    pub(super) fn remove(&self, shared: &Arc<Shared>) {
+        let mut all = locked(&self.0);
+        if let Some(of_key) = all.get_mut(&*shared.key) {
+            of_key.retain(|other| !Arc::ptr_eq(other, shared));
+            if of_key.is_empty() {
+                all.remove(&*shared.key);
+            }
+        }
+    }
+
+    pub(super) fn of(&self, key: &[u8]) -> Vec<Arc<Shared>> {
+        locked(&self.0).get(key).cloned().unwrap_or_default()
+    }
+}
+
+impl fmt::Debug for Departures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Departures").finish_non_exhaustive()
+    }
+}

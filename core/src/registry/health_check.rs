@@ -1,0 +1,159 @@
+//! Health checks: an instance is listed only while a function of the application says that it can serve.
+
+use std::fmt::{self, Display};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tokio_util::task::AbortOnDropHandle;
+
+use self::verdicts::{Verdict, Verdicts};
+use crate::error::{Error, Result, printable};
+use crate::publisher::{HealthReporter, Publisher};
+use crate::tasks::Tasks;
+use crate::time::Deadline;
+
+mod reason;
+mod verdicts;
+
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Why a check has failed.
+type Outcome = std::result::Result<(), String>;
+
+/// A health check for [`Client::register_checked`](crate::Client::register_checked). The instance is listed only while it
+/// passes.
+///
+/// The first check runs before the instance is listed. A check has failed if it returns an error, panics, or does not
+/// end within its timeout; its future is dropped then. Each change is logged with its reason. User names, passwords and
+/// queries of URLs are removed from the reason, and so are the values of settings such as `password=`. The checks end with
+/// the registration.
+///
+/// # Examples
+/// ```
+/// use std::time::Duration;
+/// use gocore_etcd_core::HealthCheck;
+///
+/// let check = HealthCheck::new(|| async { tokio::net::TcpStream::connect("127.0.0.1:5432").await.map(drop) })
+///     .interval(Duration::from_secs(2))
+///     .failure_threshold(3);
+/// ```
+pub struct HealthCheck {
+    check: Box<dyn FnMut() -> BoxFuture<'static, Outcome> + Send>,
+    interval: Duration,
+    retry_interval: Option<Duration>,
+    timeout: Option<Duration>,
+    failure_threshold: u32,
+}
+
+impl HealthCheck {
+    /// `check` starts one check. It runs on the client's runtime, so it must not block its thread.
+    pub fn new<F, E>(mut check: impl FnMut() -> F + Send + 'static) -> Self
+    where
+        F: Future<Output = std::result::Result<(), E>> + Send + 'static,
+        E: Display,
+    {
+        let check = Box::new(move || -> BoxFuture<'static, Outcome> {
+            let running = check();
+            Box::pin(async move { running.await.map_err(|why| why.to_string()) })
+        });
+        Self { check, interval: DEFAULT_INTERVAL, retry_interval: None, timeout: None, failure_threshold: 1 }
+    }
+
+    /// The time from the end of one check to the start of the next. The default is 5 s.
+    pub fn interval(mut self, interval: Duration) -> Self {
+        self.interval = interval;
+        self
+    }
+
+    /// The same after a check that has failed, so that a service is listed soon after its start. The default is the
+    /// interval.
+    pub fn retry_interval(mut self, interval: Duration) -> Self {
+        self.retry_interval = Some(interval);
+        self
+    }
+
+    /// How long a check may take. The default is the interval.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = Some(timeout);
+        self
+    }
+
+    /// How many checks in a row must fail before a listed instance is paused. The default is 1.
+    pub fn failure_threshold(mut self, failures: u32) -> Self {
+        self.failure_threshold = failures;
+        self
+    }
+
+    pub(super) fn validate(&self, op: &'static str) -> Result<()> {
+        let zeros = [
+            ("check.interval", self.interval.is_zero()),
+            ("check.retry_interval", self.retry_interval == Some(Duration::ZERO)),
+            ("check.timeout", self.timeout == Some(Duration::ZERO)),
+            ("check.failure_threshold", self.failure_threshold == 0),
+        ];
+        let zero = zeros.into_iter().find(|(_, is_zero)| *is_zero);
+        zero.map_or(Ok(()), |(argument, _)| Err(Error::invalid(op, argument, "must be more than 0")))
+    }
+
+    /// Runs the checks until the publisher or its client ends.
+    pub(super) fn start(self, tasks: &Tasks, publisher: &Publisher) {
+        let (reporter, key, own_tasks) = (publisher.health_reporter(), printable(publisher.key()), tasks.clone());
+        tasks.spawn(async move {
+            tokio::select! {
+                biased;
+                () = reporter.ended() => {}
+                () = self.repeat(&own_tasks, &reporter, &key) => {}
+            }
+        });
+    }
+
+    async fn repeat(mut self, tasks: &Tasks, reporter: &HealthReporter, key: &str) {
+        let (mut verdicts, mut has_failed) = (Verdicts::new(self.failure_threshold), false);
+        while let Some(outcome) = self.check_once(tasks).await {
+            let pause = self.retry_interval.filter(|_| outcome.is_err()).unwrap_or(self.interval);
+            match verdicts.after(outcome.map_err(|why| reason::for_log(&why))) {
+                Some(Verdict::Healthy) => {
+                    if has_failed {
+                        tracing::info!(key, "the health check of an instance passes");
+                    }
+                    reporter.report(true);
+                }
+                Some(Verdict::Unhealthy(reason)) => {
+                    tracing::warn!(key, %reason, "the health check of an instance fails; it is not listed");
+                    reporter.report(false);
+                    has_failed = true;
+                }
+                None => {}
+            }
+            Deadline::after(pause).passed().await;
+        }
+    }
+
+    /// None if the client closes.
+    async fn check_once(&mut self, tasks: &Tasks) -> Option<Outcome> {
+        let panicked = || Some(Err("the check panicked".to_owned()));
+        let timeout = self.timeout.unwrap_or(self.interval);
+        let Ok(check) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(&mut self.check)) else {
+            return panicked();
+        };
+        // A task of its own: its panic ends nothing else, and if it blocks its thread, another one can see the timeout.
+        match Deadline::after(timeout).limit(AbortOnDropHandle::new(tasks.read(check))).await {
+            Ok(Ok(outcome)) => outcome,
+            Ok(Err(ended)) if ended.is_panic() => panicked(),
+            Ok(Err(_)) => None,
+            Err(_) => Some(Err(format!("no result within {timeout:?}"))),
+        }
+    }
+}
+
+impl fmt::Debug for HealthCheck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut check = f.debug_struct("HealthCheck");
+        check.field("interval", &self.interval).field("retry_interval", &self.retry_interval);
+        check.field("timeout", &self.timeout).field("failure_threshold", &self.failure_threshold);
+        check.finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

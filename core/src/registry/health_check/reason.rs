@@ -1,0 +1,51 @@
+//! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or a
+//! connection string.
+
+const MAX_CHARS: usize = 400;
+
+const HIDDEN: &str = "***";
+
+/// A setting whose name ends with one of these has a secret value.
+const SECRET_NAMES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "key", "authorization"];
+
+/// The reason without credentials, in one line of limited length.
+pub(super) fn for_log(reason: &str) -> String {
+    let words: Vec<String> = reason.split_whitespace().take(MAX_CHARS).map(without_url_secrets).collect();
+    let line = without_secret_values(&words.join(" ")).replace(char::is_control, "?");
+    match line.char_indices().nth(MAX_CHARS) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line,
+    }
+}
+
+/// Hides the user information and the query, if the word contains a URL.
+fn without_url_secrets(word: &str) -> String {
+    let Some((scheme, rest)) = word.split_once("://") else { return word.to_owned() };
+    // Passwords are not always escaped, so they may contain `/`, `?` and `@`.
+    let (user, rest) = rest.rsplit_once('@').map_or((String::new(), rest), |(_, rest)| (format!("{HIDDEN}@"), rest));
+    let place = rest.split_once('?').map_or(rest.to_owned(), |(place, _)| format!("{place}?{HIDDEN}"));
+    format!("{scheme}://{user}{place}")
+}
+
+/// Hides the value in `password=x`, `'password': 'x y'` and `Authorization: Bearer x`.
+fn without_secret_values(line: &str) -> String {
+    const QUOTES: [char; 2] = ['"', '\''];
+    let (mut shown, mut rest) = (String::new(), line);
+    while let Some(at) = rest.find(['=', ':']) {
+        let name = rest[..at].trim_end().trim_end_matches(QUOTES).to_ascii_lowercase();
+        shown.push_str(&rest[..=at]);
+        rest = &rest[at + 1..];
+        if !SECRET_NAMES.iter().any(|secret| name.ends_with(secret)) {
+            continue;
+        }
+        let value = rest.trim_start();
+        let value = ["Bearer ", "Basic "].iter().find_map(|scheme| value.strip_prefix(scheme)).unwrap_or(value);
+        shown.push_str(&rest[..rest.len() - value.len()]);
+        shown.push_str(HIDDEN);
+        rest = match value.chars().next().filter(|first| QUOTES.contains(first)) {
+            Some(quote) => value[1..].split_once(quote).map_or("", |(_, after)| after),
+            None => value.find([' ', ';']).map_or("", |end| &value[end..]),
+        };
+    }
+    shown + rest
+}

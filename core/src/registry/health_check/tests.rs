@@ -1,0 +1,48 @@
+use super::*;
+
+fn failed(reason: &str) -> Outcome {
+    Err(reason.to_owned())
+}
+
+fn unhealthy(reason: &str) -> Option<Verdict> {
+    Some(Verdict::Unhealthy(reason.to_owned()))
+}
+
+#[test]
+fn the_first_result_counts_at_once_and_later_failures_from_the_threshold() {
+    let mut verdicts = Verdicts::new(2);
+    assert_eq!(verdicts.after(failed("starting")), unhealthy("starting"));
+    assert_eq!(verdicts.after(Ok(())), Some(Verdict::Healthy));
+    for outcome in [failed("busy"), Ok(()), failed("busy")] {
+        assert_eq!(verdicts.after(outcome), None);
+    }
+    assert_eq!(verdicts.after(failed("down")), unhealthy("down"));
+    assert_eq!(verdicts.after(Ok(())), Some(Verdict::Healthy));
+}
+
+#[test]
+fn a_new_reason_is_reported_but_not_without_limit() {
+    let mut verdicts = Verdicts::new(1);
+    assert_eq!(verdicts.after(failed("refused")), unhealthy("refused"));
+    assert_eq!(verdicts.after(failed("refused")), None);
+    assert_eq!(verdicts.after(failed("404")), unhealthy("404"));
+    assert_eq!((0..100).filter_map(|n| verdicts.after(failed(&format!("try {n}")))).count(), 3);
+}
+
+#[test]
+fn a_reason_has_no_credentials() {
+    for (reason, logged) in [
+        ("GET http://h:80/health answered 404", "GET http://h:80/health answered 404"),
+        ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://***@db:5432/x today"),
+        ("https://h/health?sig=s3cret&a=b failed", "https://h/health?*** failed"),
+        ("host=db password=s3cret user=app", "host=db password=*** user=app"),
+        ("Server=db;Pwd=s3cret;Port=1", "Server=db;Pwd=***;Port=1"),
+        ("{'api_key': 'a s3cret', 'é': 1}", "{'api_key': ***, 'é': 1}"),
+        ("Authorization: Bearer s3cret was refused", "Authorization: Bearer *** was refused"),
+        ("token=\"s3cret", "token=***"),
+        ("\u{1b}[31m", "?[31m"),
+    ] {
+        assert_eq!(reason::for_log(reason), logged);
+    }
+    assert_eq!(reason::for_log(&"é".repeat(1_000)).chars().count(), 401);
+}

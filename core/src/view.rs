@@ -1,0 +1,184 @@
+//! A local copy of a range of keys that a background task keeps up to date. Service views and views of keys are both built
+//! on this; they differ in the content that they make of the watch's updates.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::range::Range;
+use crate::watch::{Staleness, Update, Watch};
+
+/// How far a view has followed etcd.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Progress {
+    pub(crate) revision: i64,
+    /// Incremented whenever the content changes; 0 before the first read.
+    pub(crate) version: u64,
+    /// Why etcd denies access to the range. None after a successful read.
+    pub(crate) refusal: Option<Error>,
+    /// Counts the refusals, so that each is returned once.
+    refusals: u64,
+}
+
+impl Progress {
+    /// Records an update or an error of the watch. Returns whether the changes so far may be shown: between coalesced
+    /// changes, the keys may be a combination that never existed.
+    pub(crate) fn record(&mut self, update: &Result<Update>) -> bool {
+        self.revision = match update {
+            Err(error) => {
+                self.refusals += 1;
+                self.refusal = Some(error.clone());
+                return false;
+            }
+            Ok(Update::Connected(_) | Update::Events { settled: false, .. }) => return false,
+            Ok(Update::Events { revision, .. }) => *revision,
+            Ok(Update::Resync(snapshot)) => {
+                self.refusal = None;
+                snapshot.revision
+            }
+        };
+        true
+    }
+}
+
+/// What the readers of a view see.
+pub(crate) trait Content {
+    fn progress(&self) -> &Progress;
+    /// The number of keys or instances.
+    fn len(&self) -> usize;
+}
+
+/// Starts to watch `range`. The writer belongs into a task. `op` and `key` are for errors.
+pub(crate) fn open<C>(
+    client: &Client,
+    op: &'static str,
+    key: Vec<u8>,
+    range: Range,
+    empty: C,
+) -> (Writer<C>, Reader<C>) {
+    let watch = client.watches().snapshot_and_watch(range).applying_later();
+    let (sender, content) = watch::channel(empty);
+    let reader = Reader { content, staleness: watch.staleness().clone(), op, key, client: client.clone() };
+    (Writer { watch, content: sender, op }, reader)
+}
+
+/// The side of a view that its task has. It does not keep the client alive.
+pub(crate) struct Writer<C> {
+    watch: Watch,
+    content: watch::Sender<C>,
+    op: &'static str,
+}
+
+impl<C> Writer<C> {
+    /// The next update or refusal. None when the reader was dropped.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn next(&mut self) -> Option<Result<Update>> {
+        tokio::select! {
+            () = self.content.closed() => None,
+            update = self.watch.try_next() => Some(update.map_err(|error| error.with_op(self.op))),
+        }
+    }
+
+    pub(crate) fn watch(&self) -> &Watch {
+        &self.watch
+    }
+
+    /// Changes the content and its staleness together. Readers are locked out meanwhile.
+    pub(crate) fn publish(&self, change: impl FnOnce(&mut C)) {
+        self.content.send_modify(|content| {
+            change(content);
+            self.watch.staleness().snapshot_applied();
+        });
+    }
+}
+
+/// The side of a view that its owner has. It keeps the client alive. Dropping it ends the task.
+pub(crate) struct Reader<C> {
+    content: watch::Receiver<C>,
+    staleness: Staleness,
+    op: &'static str,
+    key: Vec<u8>,
+    client: Client,
+}
+
+/// What a listener has received last.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Seen {
+    version: u64,
+    refusals: u64,
+}
+
+impl<C: Content> Reader<C> {
+    /// The task waits while the result is held.
+    pub(crate) fn content(&self) -> watch::Ref<'_, C> {
+        self.content.borrow()
+    }
+
+    pub(crate) fn revision(&self) -> i64 {
+        self.content().progress().revision
+    }
+
+    pub(crate) fn age(&self) -> Duration {
+        let _content = self.content();
+        self.staleness.age()
+    }
+
+    #[cfg(feature = "bridge")]
+    pub(crate) fn key(&self) -> &[u8] {
+        &self.key
+    }
+
+    /// Waits until the range was read and the content has at least this length.
+    pub(crate) async fn wait_synced(&self, min_len: usize) -> Result<()> {
+        let synced = |content: &C| match content.progress() {
+            Progress { version: 1.., .. } if content.len() >= min_len => Some(Ok(())),
+            progress => progress.refusal.clone().map(Err),
+        };
+        self.until(synced).await?
+    }
+
+    /// Waits for a content or a refusal that the listener has not seen.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn next<T>(&self, seen: &mut Seen, read: impl Fn(&C) -> T) -> Result<T> {
+        let news = |content: &C| match content.progress() {
+            Progress { refusal: Some(error), refusals, .. } if *refusals != seen.refusals => {
+                seen.refusals = *refusals;
+                Some(Err(error.clone()))
+            }
+            Progress { version, .. } if *version != seen.version => {
+                seen.version = *version;
+                Some(Ok(read(content)))
+            }
+            _ => None,
+        };
+        self.until(news).await?
+    }
+
+    /// Waits for a content for which `find` returns a value.
+    async fn until<T>(&self, mut find: impl FnMut(&C) -> Option<T>) -> Result<T> {
+        let Self { client, op, key, .. } = self;
+        let mut content = self.content.clone();
+        loop {
+            client.check_open(op).map_err(|error| error.with_key(key))?;
+            let found = find(&content.borrow_and_update());
+            if let Some(found) = found {
+                return Ok(found);
+            }
+            let ended = tokio::select! {
+                biased;
+                () = client.tasks().closing() => continue,
+                changed = content.changed() => changed.is_err(),
+            };
+            if ended {
+                client.check_open(op)?;
+                return Err(Error::new(ErrorKind::Internal, op).with_detail("the view's task has ended"));
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Health checks: an instance is listed only while its check passes.
+
+use std::future::pending;
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, ErrorKind, HealthCheck, RegisterOptions, Registration, RegistrationState, Result};
+use gocore_etcd_tests::Server;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::story::{LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
+
+const OFTEN: Duration = Duration::from_millis(1);
+
+/// Where the test answers one check.
+type Answer = oneshot::Sender<std::result::Result<(), &'static str>>;
+
+/// A check whose results the test gives. It panics if an answer is dropped.
+fn scripted() -> (HealthCheck, mpsc::UnboundedReceiver<Answer>) {
+    let (ask, asked) = mpsc::unbounded_channel();
+    let check = HealthCheck::new(move || {
+        let (answer, answered) = oneshot::channel();
+        drop(ask.send(answer));
+        async { answered.await.expect("the test lets this check panic") }
+    });
+    (check.interval(OFTEN).timeout(LONG), asked)
+}
+
+fn always(outcome: std::result::Result<(), &'static str>) -> HealthCheck {
+    HealthCheck::new(move || async move { outcome })
+}
+
+async fn register(client: &Client, exclusive: bool, timeout: Duration, check: HealthCheck) -> Result<Registration> {
+    client.register_checked(billing("a:1"), LONG, RegisterOptions { exclusive, timeout: Some(timeout) }, check).await
+}
+
+#[tokio::test]
+async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_failed() {
+    let server = Server::plain().await;
+    let (ours, etcd) = (client_of(&server).await, server.client().await);
+    let (check, mut asked) = scripted();
+    let options = RegisterOptions::default();
+    let registration = ours
+        .register_checked_in_background(billing("a:1"), LONG, options, check.failure_threshold(2))
+        .expect("register");
+    let mut next = async || asked.recv().await.expect("another check");
+    let first = next().await;
+    assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Recovering));
+    first.send(Err("starting")).expect("in time");
+    until_state(&registration, RegistrationState::Paused).await;
+    next().await.send(Ok(())).expect("in time");
+    until_back(&etcd, "a:1", 0).await;
+
+    next().await.send(Err("busy")).expect("in time");
+    let second = next().await;
+    registration.resume().await.expect("etcd has the newest state");
+    assert!(stored(&etcd).await.is_some(), "one failure is not enough");
+    drop(second);
+    until_state(&registration, RegistrationState::Paused).await;
+    registration.resume().await.expect("resume");
+    assert_eq!(stored(&etcd).await, None, "the check fails");
+
+    registration.pause().await.expect("pause");
+    next().await.send(Ok(())).expect("in time");
+    let mut running = next().await;
+    registration.pause().await.expect("etcd has the newest state");
+    assert_eq!(stored(&etcd).await, None, "the owner has paused it");
+    registration.resume().await.expect("resume");
+    assert!(stored(&etcd).await.is_some());
+
+    registration.deregister().await.expect("deregister");
+    running.closed().await;
+    assert!(asked.recv().await.is_none(), "the checks end with the registration");
+}
+
+#[tokio::test]
+async fn a_check_that_hangs_has_failed() {
+    let server = Server::plain().await;
+    let (ours, etcd) = (client_of(&server).await, server.client().await);
+    let mut is_first = true;
+    let check = HealthCheck::new(move || {
+        let passes = std::mem::take(&mut is_first);
+        async move { if passes { Ok::<_, String>(()) } else { pending().await } }
+    });
+    let registration =
+        register(&ours, false, SOON, check.interval(Duration::from_millis(500))).await.expect("register");
+    until_state(&registration, RegistrationState::Paused).await;
+    assert_eq!(stored(&etcd).await, None);
+    let hangs = HealthCheck::new(pending::<std::result::Result<(), String>>).timeout(LONG);
+    let registration = register(&ours, false, Duration::from_secs(4), hangs).await.expect("it returns in time");
+    assert_eq!(registration.state(), RegistrationState::Paused);
+}
+
+#[tokio::test]
+async fn the_errors_of_registering_do_not_depend_on_the_check() {
+    let mut server = Server::plain().await;
+    let (ours, etcd) = (client_of(&server).await, server.client().await);
+    let error = register(&ours, false, SOON, always(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
+    assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("check.interval"), "{error}");
+    let lease = register_elsewhere(&etcd, "other:2").await;
+    for outcome in [Ok(()), Err("down")] {
+        let error = register(&ours, true, SOON, always(outcome)).await.expect_err("the id is taken");
+        assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
+    }
+    let unhealthy = register(&ours, false, SOON, always(Err("down"))).await.expect("register");
+    assert_eq!(unhealthy.state(), RegistrationState::Paused);
+    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(lease), "it replaces nobody before it is healthy");
+    let healthy = register(&ours, false, SOON, always(Ok(()))).await.expect("register");
+    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
+    server.kill();
+    for outcome in [Ok(()), Err("down")] {
+        let error = register(&ours, false, Duration::from_millis(200), always(outcome)).await.expect_err("no etcd");
+        assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
+    }
+}
