@@ -16,7 +16,11 @@ use crate::{chance, say};
 const NOTICED: Duration = Duration::from_secs(2);
 /// How long the others may need to elect a leader.
 const ELECTION: Duration = Duration::from_secs(3);
-/// How long a call may take that begins after that.
+/// The longest pause between two calls. A client learns of a failure from its own requests, and the second call reaches every
+/// member. A new token may still be requested there during the next second, which is repeated elsewhere after `NOTICED`. All
+/// of this must fit into `NOTICED + ELECTION`.
+const MAX_PAUSE_MS: u64 = 1000;
+/// How long a call may take that begins after `NOTICED + ELECTION`.
 const QUICK: Duration = Duration::from_millis(100);
 /// How soon a watch goes on at another member, after the client has noticed the failure: a member without a quorum is left
 /// after 3 s, and the longest pause before the watch is opened again takes 2 s.
@@ -90,7 +94,7 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
                 broken(format!("a read took {read:.1?} and a write {:.1?}, long after the member failed", all - read));
             }
         });
-        sleep(chance::millis(1..2000)).await;
+        sleep(chance::millis(1..MAX_PAUSE_MS)).await;
         while calls.try_join_next().is_some() {}
     }
 }
