@@ -1,4 +1,4 @@
-//! Keys and values: get, list, put, delete, transactions, watches.
+//! Keys and values: get, list, put, delete, transactions, watches, views and published keys.
 //!
 //! Keys are absolute: the client's prefix is not added. ([`Client::key`](crate::Client::key) builds a key below the
 //! prefix.)
@@ -28,9 +28,14 @@ use crate::range::Range;
 use crate::transport::CallKind;
 use crate::txn::{Txn, TxnResult};
 
+mod kv_view;
 mod kv_watch;
+mod presence;
+mod publication;
 
+pub use self::kv_view::{KvView, KvViewChanges};
 pub use self::kv_watch::{Change, KvWatch, WatchOptions, WatchUpdate};
+pub use self::publication::{Publication, PublishOptions};
 
 /// Reads and writes keys: get, list, put, delete, transactions, watches. A handle that is cheap to clone and keeps its
 /// client alive.

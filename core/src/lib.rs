@@ -111,6 +111,7 @@ pub use election::{Candidacy, CandidacyState, Leader, Leadership, Observation};
 pub use error::{Error, ErrorKind, Result};
 pub use etcd_client;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
+pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
 pub use lease_handle::{Lease, LeaseInfo, Leases};
 pub use lock::Lock;
 pub use loss_reason::LossReason;

@@ -6,7 +6,10 @@ from typing import TYPE_CHECKING, overload
 
 from ._call import run_sync
 from ._calls.kv import KvBase
-from ._time import DEFAULT, Timeout
+from ._calls.publication import keep
+from ._time import DEFAULT, Seconds, Timeout
+from .kv_view import KvView
+from .publication import Publication
 from .watch import Watch, deliver
 
 if TYPE_CHECKING:
@@ -85,6 +88,82 @@ class Kv(KvBase):
 
         """
         return run_sync(self._put_with_prev(key, value, lease, timeout))
+
+    def put_if_absent(
+        self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT
+    ) -> int | None:
+        """Write a key unless it exists, as one atomic operation. Return the revision, or None if the key existed.
+
+        >>> [bool(client.kv.put_if_absent("/first", name)) for name in ("me", "you")]
+        [True, False]
+
+        Raises:
+            NotFoundError: the lease does not exist.
+
+        """
+        return run_sync(self._put_if_absent(key, value, lease, timeout))
+
+    def wait_for(self, key: Key, timeout: Timeout = DEFAULT) -> KeyValue:
+        """Return a key as soon as it exists: at once, or when somebody writes it. Keep waiting during an outage.
+
+        Args:
+            key: the full key.
+            timeout: seconds; no limit by default. 0 is a single read.
+
+        Raises:
+            DeadlineExceededError: the key has not appeared in time.
+
+        """
+        return run_sync(self._wait_for(key, timeout))
+
+    def publish(
+        self,
+        key: Key,
+        value: Value,
+        ttl: Seconds = 15,
+        *,
+        exclusive: bool = False,
+        background: bool = False,
+        timeout: Timeout = DEFAULT,
+    ) -> Publication:
+        """Write a key that stays in etcd as long as this program lives, and comes back after an outage.
+
+        >>> with client.kv.publish("/workers/1", "idle", ttl=10) as worker:
+        ...     worker.update("busy")
+        ...     client.kv.get("/workers/1").value
+        b'busy'
+
+        If the key disappears, or is overwritten without a lease, it is written again with the newest value. If another
+        process writes it under a lease, that process keeps it, and the state becomes CONFLICT. The client keeps the
+        publication alive, even if you do not keep the result.
+
+        Args:
+            key: the full key.
+            value: at most 1 MiB.
+            ttl: how long after this process dies or loses its network others still see the key, in seconds.
+            exclusive: refuse a key that exists already, instead of replacing it.
+            background: return at once. The key is written as soon as etcd answers; the state is RECOVERING until then.
+            timeout: seconds, retries included; by default the client's ``request_timeout``.
+
+        Raises:
+            AlreadyExistsError: the key exists, and ``exclusive`` is set.
+
+        """
+        return keep(run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
+
+    def view(self, key: Key | Range) -> KvView:
+        """Create a local copy of a range, or of one key, that is kept up to date. Starting never waits.
+
+        >>> with client.kv.publish("/workers/1", "idle"), client.kv.view(Range.prefix("/workers/")) as workers:
+        ...     workers.wait_synced(timeout=30)
+        ...     len(workers), workers.get("/workers/1").value
+        (1, b'idle')
+
+        Raises:
+            InvalidArgumentError: the range has options for reading, such as a limit.
+
+        """
+        return KvView(self._client, key)
 
     def delete(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> int:
         """Delete a key or a range, and return the number of deleted keys.

@@ -9,6 +9,7 @@ from . import _lazy
 from ._call import run_sync
 from ._calls import registry as calls
 from ._calls.client import ClientBase
+from ._calls.publication import keep
 from ._handlers import IN_THREAD, is_async
 from ._releasable import Releasable
 from ._time import DEFAULT, Seconds, Timeout
@@ -151,6 +152,6 @@ class WithRegistry(ClientBase):
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: one that is async is for gocore_etcd.aio")
         start = partial(health.start, self, IN_THREAD)
-        return calls.keep(
+        return keep(
             run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))
         )

@@ -1,5 +1,7 @@
 //! Keys and values: converts Python's arguments to requests, and the answers to Python objects.
 
+use std::time::Duration;
+
 use gocore_etcd_core::bridge::{Limit, invalid, renamed};
 use gocore_etcd_core::{
     Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Order, Range, Result, Txn, TxnResult,
@@ -21,7 +23,7 @@ const MAX_DEPTH: usize = 32;
 /// Python's `Range`.
 #[derive(FromPyObject)]
 pub(crate) struct RangeArgument {
-    first: PyBackedBytes,
+    pub(crate) first: PyBackedBytes,
     end: PyBackedBytes,
     limit: u32,
     revision: i64,
@@ -161,7 +163,7 @@ fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
 
 /// Starts a request. The limit applies to the request itself, which knows whether it may have been applied when it
 /// times out.
-fn begin<T, F>(
+pub(crate) fn begin<T, F>(
     client: &Client,
     call: Call<'_>,
     request: impl FnOnce(Kv) -> F,
@@ -231,7 +233,7 @@ pub(crate) fn kv_list(
     })
 }
 
-fn listed(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
+pub(crate) fn listed(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
     let Listing { kvs, count, more, revision } = listing;
     (key_values(py, kvs)?, count, more, revision).into_py_any(py)
 }
@@ -257,6 +259,34 @@ pub(crate) fn kv_put(
             |py, revision| revision.into_py_any(py),
         )
     })
+}
+
+/// Starts a put unless the key exists; the answer is its revision, or None.
+#[pyfunction]
+pub(crate) fn kv_put_if_absent(
+    py: Python<'_>,
+    client: &Client,
+    limit: Option<i64>,
+    key: &[u8],
+    value: &[u8],
+    lease: i64,
+) -> PyResult<Operation> {
+    let (call, key, value) = (Call::write("kv.put_if_absent", limit).with_key(key), key.to_vec(), value.to_vec());
+    let put = |kv: Kv| async move { kv.put_if_absent(key, value, lease).await };
+    enter(py, call.op, || begin(client, call, put, |py, revision| revision.into_py_any(py)))
+}
+
+/// Starts waiting until a key exists; the answer is its `KeyValue`.
+#[pyfunction]
+pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, limit: Option<i64>, key: &[u8]) -> PyResult<Operation> {
+    let (call, key) = (Call::read("kv.wait_for", limit).with_key(key), key.to_vec());
+    let timeout = match call.limit {
+        Limit::After(timeout) => timeout,
+        Limit::Default | Limit::Never => Duration::MAX,
+    };
+    let (call, wait) =
+        (Call { limit: Limit::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
+    enter(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
 }
 
 /// Starts a put; the answer is (its revision, the previous `KeyValue` or None).

@@ -30,6 +30,7 @@ mod answer;
 mod call;
 mod candidacy;
 mod client;
+mod closable;
 mod config_manager;
 mod config_source;
 mod descriptor;
@@ -42,6 +43,7 @@ mod event_stream;
 mod health_check;
 mod interpreter_gate;
 mod kv;
+mod kv_view;
 mod leadership;
 mod lease;
 mod leases;
@@ -50,6 +52,7 @@ mod log;
 mod loop_inbox;
 mod losable;
 mod operation;
+mod publication;
 mod registry;
 mod releasable;
 mod service_view;
@@ -89,6 +92,10 @@ mod _native {
     #[pymodule_export]
     use crate::kv::{kv_delete, kv_delete_with_prev, kv_get, kv_list, kv_put, kv_put_with_prev, kv_txn};
     #[pymodule_export]
+    use crate::kv::{kv_put_if_absent, kv_wait_for};
+    #[pymodule_export]
+    use crate::kv_view::{KvView, kv_view};
+    #[pymodule_export]
     use crate::leadership::{Leadership, leadership_leader, leadership_observe, leadership_proclaim};
     #[pymodule_export]
     use crate::lease::{Lease, lease_grant};
@@ -105,9 +112,9 @@ mod _native {
     #[pymodule_export]
     use crate::operation::Operation;
     #[pymodule_export]
-    use crate::registry::{Registration, registration_changes, registration_pause};
+    use crate::publication::{Publication, kv_publish};
     #[pymodule_export]
-    use crate::registry::{registration_update, registry_register};
+    use crate::registry::{Registration, registration_update, registry_register};
     #[pymodule_export]
     use crate::service_view::{ServiceCall, ServiceView, discovery_view, view_changes, view_wait_synced};
     #[pymodule_export]

@@ -60,6 +60,11 @@ macro_rules! owned_methods {
                 self.0.peek().token()
             }
 
+            /// In seconds. 0 in a forked child.
+            fn remaining(&self) -> f64 {
+                self.0.get(concat!($op, ".remaining")).map_or(0.0, |held| held.remaining().as_secs_f64())
+            }
+
             /// A condition for transactions: this owner still holds it.
             fn guard(&self) -> crate::losable::Guard {
                 crate::losable::Guard(self.0.peek().guard())

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::stream;
 use gocore_etcd_core::bridge::{Limit, begun_pause, checked_register};
 use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
@@ -19,51 +18,77 @@ use crate::health_check::HealthCheck;
 use crate::operation::Operation;
 use crate::releasable::Releasable;
 
+/// Defines the methods that registrations and publications share. `$op` begins the names of their operations.
+macro_rules! published_methods {
+    ($class:ident, $op:literal, $begun_pause:ident, $release:ident, { $($own:tt)* }) => {
+        #[pymethods]
+        impl $class {
+            #[getter]
+            fn lease_id(&self, py: Python<'_>) -> PyResult<i64> {
+                let op = concat!($op, ".lease_id");
+                enter(py, op, || Ok(self.0.get(op)?.lease_id()))
+            }
+
+            /// The name of its state.
+            #[getter]
+            fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+                let op = concat!($op, ".state");
+                crate::registry::state(py, enter(py, op, || Ok(self.0.get(op)?.state()))?)
+            }
+
+            /// The name of the present state, then of each new one. The stream does not keep the key in etcd.
+            fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
+                let op = concat!($op, ".on_state");
+                enter(py, op, || {
+                    let states = futures_util::stream::unfold(self.0.get(op)?.changes(), |mut changes| async move {
+                        Some((Ok(changes.next().await?), changes))
+                    });
+                    Ok(EventStream::new(&self.0.connection(op)?.runtime, op, states, crate::registry::state))
+                })
+            }
+
+            /// Starts pausing or resuming; the answer is None.
+            fn pause(&self, py: Python<'_>, limit: Option<i64>, is_paused: bool) -> PyResult<Operation> {
+                let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, limit);
+                enter(py, call.op, || self.0.begin(call, |held| $begun_pause(&held, is_paused), |py, ()| Ok(py.None())))
+            }
+
+            /// Starts removing the key; the answer is None.
+            fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+                let call = Call::write(concat!($op, ".", stringify!($release)), limit);
+                self.0.release(py, call, |held| async move { held.$release().await })
+            }
+
+            $($own)*
+        }
+    };
+}
+
+pub(crate) use published_methods;
+
 /// A registered instance. When its last reference is dropped, it is deregistered in the background.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Registration {
-    held: Releasable<CoreRegistration>,
-}
+pub(crate) struct Registration(Releasable<CoreRegistration>);
 
 impl Registration {
     fn new(connection: Arc<Connection>, registration: CoreRegistration) -> Self {
         let key = registration.key().to_owned();
-        Self { held: Releasable::new(connection, key, Arc::new(registration)) }
+        Self(Releasable::new(connection, key, Arc::new(registration)))
     }
 }
 
-#[pymethods]
-impl Registration {
+published_methods! { Registration, "registration", begun_pause, deregister, {
     #[getter]
     fn key(&self) -> &str {
-        self.held.key()
+        self.0.key()
     }
 
     #[getter]
     fn info(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "registration.info";
-        descriptor(py, enter(py, op, || Ok(self.held.get(op)?.info()))?)
+        descriptor(py, enter(py, op, || Ok(self.0.get(op)?.info()))?)
     }
-
-    #[getter]
-    fn lease_id(&self, py: Python<'_>) -> PyResult<i64> {
-        let op = "registration.lease_id";
-        enter(py, op, || Ok(self.held.get(op)?.lease_id()))
-    }
-
-    /// The name of its state.
-    #[getter]
-    fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        let op = "registration.state";
-        state(py, enter(py, op, || Ok(self.held.get(op)?.state()))?)
-    }
-
-    /// Starts deregistering; the answer is None.
-    fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
-        let call = Call::write("registration.deregister", limit);
-        self.held.release(py, call, |registration| async move { registration.deregister().await })
-    }
-}
+} }
 
 /// Starts registering an instance; the answer is a `Registration`.
 #[pyfunction]
@@ -101,37 +126,10 @@ pub(crate) fn registration_update(
     let update = DescriptorUpdate { address, metadata };
     let update = |registration: Arc<CoreRegistration>| async move { registration.update(update).await };
     let call = Call::write(op, limit);
-    enter(py, op, || registration.held.begin(call, update, |py, ()| Ok(py.None())))
+    enter(py, op, || registration.0.begin(call, update, |py, ()| Ok(py.None())))
 }
 
-/// Pauses or resumes a registration; the answer is None. While its health check fails, it stays paused.
-#[pyfunction]
-pub(crate) fn registration_pause(
-    py: Python<'_>,
-    registration: &Registration,
-    limit: Option<i64>,
-    is_paused: bool,
-) -> PyResult<Operation> {
-    let op = if is_paused { "registration.pause" } else { "registration.resume" };
-    let pause = |core: Arc<CoreRegistration>| begun_pause(&core, is_paused);
-    enter(py, op, || registration.held.begin(Call::write(op, limit), pause, |py, ()| Ok(py.None())))
-}
-
-/// The name of the present state, then of each new one. The stream does not keep the registration alive.
-#[pyfunction]
-pub(crate) fn registration_changes(py: Python<'_>, registration: &Registration) -> PyResult<EventStream> {
-    let op = "registration.on_state";
-    enter(py, op, || {
-        let changes = registration.held.get(op)?.changes();
-        let states = stream::unfold(changes, |mut changes| async move {
-            let state = changes.next().await?;
-            Some((Ok(state), changes))
-        });
-        Ok(EventStream::new(&registration.held.connection(op)?.runtime, op, states, state))
-    })
-}
-
-fn state(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {
+pub(crate) fn state(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {
     let name = match state {
         RegistrationState::Registered => "registered",
         RegistrationState::Suspect => "suspect",

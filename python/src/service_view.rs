@@ -2,19 +2,16 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::future::{self, Either};
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, failed, key_of};
-use gocore_etcd_core::{Descriptor, Error, ErrorKind, PickOptions, Result, ServiceView as CoreView, ViewOptions};
+use gocore_etcd_core::bridge::{ForkGuarded, key_of};
+use gocore_etcd_core::{Descriptor, PickOptions, ServiceView as CoreView, ViewOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::call::{Call, enter};
-use crate::client::{Client, Connection};
+use crate::client::Client;
+use crate::closable::Closable;
 use crate::descriptor::descriptor;
 use crate::discovery::descriptors;
 use crate::event_stream::{EventStream, until_closed};
@@ -24,33 +21,16 @@ const OP: &str = "discovery.view";
 
 /// A live list of instances. It ends when it is closed, or when its last reference is dropped.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct ServiceView(ForkGuarded<Inner>);
-
-struct Inner {
-    connection: Arc<Connection>,
-    open: Mutex<Option<CoreView>>,
-    /// Cancelled when the view is closed, to end the waits for it and its streams.
-    closed: CancelToken,
-}
-
-impl Inner {
-    fn open(&self) -> MutexGuard<'_, Option<CoreView>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn view(&self) -> Result<CoreView> {
-        self.open().clone().ok_or_else(closed)
-    }
-}
+pub(crate) struct ServiceView(Closable<CoreView>);
 
 #[pymethods]
 impl ServiceView {
     fn instances(&self, py: Python<'_>) -> PyResult<Vec<Py<PyAny>>> {
-        descriptors(py, self.view(py)?.instances())
+        descriptors(py, self.0.view(py)?.instances())
     }
 
     fn pick(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
-        self.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
+        self.0.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
     }
 
     /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return a
@@ -85,7 +65,7 @@ impl ServiceView {
         if let Some(key) = key {
             options = options.key(key);
         }
-        let call = self.view(py)?.call(&options);
+        let call = self.0.view(py)?.call(&options);
         raised.take().map_or(Ok(()), Err)?;
         Ok(call.map(|call| ServiceCall(ForkGuarded::new(call))))
     }
@@ -93,7 +73,7 @@ impl ServiceView {
     /// Reports whether a call of an instance has succeeded. A closed view needs no reports, and the call may have
     /// outlived it.
     fn report(&self, name: &str, id: &str, address: &str, succeeded: bool) {
-        let Ok(view) = self.0.get(OP).and_then(Inner::view) else { return };
+        let Ok(view) = self.0.get() else { return };
         let instance = Descriptor::new(name, id, address);
         if succeeded { view.report_success(&instance) } else { view.report_failure(&instance) }
     }
@@ -101,30 +81,26 @@ impl ServiceView {
     /// The key of the service, for errors.
     #[getter]
     fn key(&self, py: Python<'_>) -> PyResult<String> {
-        Ok(key_of(&self.view(py)?).to_owned())
+        Ok(key_of(&self.0.view(py)?).to_owned())
     }
 
     #[getter]
     fn revision(&self, py: Python<'_>) -> PyResult<i64> {
-        Ok(self.view(py)?.revision())
+        Ok(self.0.view(py)?.revision())
     }
 
     fn keeps_last(&self, py: Python<'_>) -> PyResult<bool> {
-        Ok(self.view(py)?.keeps_last())
+        Ok(self.0.view(py)?.keeps_last())
     }
 
     /// How long changes may have been missing from the list, in seconds.
     fn age(&self, py: Python<'_>) -> PyResult<f64> {
-        Ok(self.view(py)?.age().as_secs_f64())
+        Ok(self.0.view(py)?.age().as_secs_f64())
     }
 
     /// Closes the view. Does nothing in a forked child, where it belongs to the parent.
     fn close(&self) {
-        if let Ok(inner) = self.0.get(OP) {
-            let view = inner.open().take();
-            inner.closed.cancel();
-            drop(view);
-        }
+        self.0.close();
     }
 }
 
@@ -145,20 +121,14 @@ impl ServiceCall {
     }
 }
 
-impl ServiceView {
-    fn view(&self, py: Python<'_>) -> PyResult<CoreView> {
-        enter(py, OP, || self.0.get(OP)?.view())
-    }
-}
-
 /// Starts a view of a service.
 #[pyfunction]
 pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_last: u64) -> PyResult<ServiceView> {
     enter(py, OP, || {
         let connection = client.connection(OP)?.clone();
         let options = ViewOptions { keep_last: Duration::from_nanos(keep_last) };
-        let open = Mutex::new(Some(connection.client.service_view_with(name, options)?));
-        Ok(ServiceView(ForkGuarded::new(Inner { connection, open, closed: CancelToken::new() })))
+        let view = connection.client.service_view_with(name, options)?;
+        Ok(ServiceView(Closable::new(OP, key_of(&view).to_owned(), connection, view)))
     })
 }
 
@@ -170,33 +140,15 @@ pub(crate) fn view_wait_synced(
     limit: Option<i64>,
     min_instances: usize,
 ) -> PyResult<Operation> {
-    let op = "discovery.wait_synced";
-    enter(py, op, || {
-        let Inner { connection, closed: token, .. } = view.0.get(op)?;
-        let (view, token) = (view.0.get(op)?.view()?, token.clone());
-        let key = key_of(&view).to_owned();
-        let synced = async move {
-            match future::select(pin!(view.wait_synced(min_instances)), pin!(token.cancelled())).await {
-                Either::Left((synced, _)) => synced,
-                Either::Right(_) => Err(closed()),
-            }
-        };
-        let call = Call::read(op, limit).with_key(key.as_bytes());
-        Ok(Operation::prepare(&connection.runtime, call, synced, |py, ()| Ok(py.None())))
-    })
+    view.0.wait(
+        py,
+        Call::read("discovery.wait_synced", limit),
+        |view| async move { view.wait_synced(min_instances).await },
+    )
 }
 
 /// The present list, then each new one.
 #[pyfunction]
 pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
-    enter(py, OP, || {
-        let inner = view.0.get(OP)?;
-        let token = inner.closed.clone();
-        let lists = until_closed!(inner.view()?.changes()).take_until(async move { token.cancelled().await });
-        Ok(EventStream::new(&inner.connection.runtime, OP, lists, |py, list| descriptors(py, list)?.into_py_any(py)))
-    })
-}
-
-fn closed() -> Error {
-    failed(ErrorKind::Closed, OP, "it was closed by its owner")
+    view.0.events(py, |view| until_closed!(view.changes()), |py, list| descriptors(py, list)?.into_py_any(py))
 }

@@ -8,11 +8,19 @@ import pytest
 import gocore_etcd
 from gocore_etcd import aio, config
 
-AWAITED_OR_ENTERED = {("Client", "lock"), ("Client", "campaign"), ("Client", "register"), ("Client", "lease")}
+AWAITED_OR_ENTERED = {
+    ("Client", "lock"),
+    ("Client", "campaign"),
+    ("Client", "register"),
+    ("Client", "lease"),
+    ("Kv", "publish"),
+}
 """Methods whose result is awaited or used with ``async with``. All others that wait are coroutines."""
 
 NEVER_WAITS = {
     ("Kv", "watch"),
+    ("Kv", "view"),
+    ("KvView", "on_change"),
     ("Client", "observe"),
     ("Client", "candidacy"),
     ("Client", "run_as_leader"),

@@ -9,6 +9,7 @@ use crate::descriptor::Descriptor;
 use crate::discovery::Instances;
 use crate::election::Leadership;
 use crate::error::Result;
+use crate::kv::{Kv, Publication, PublishOptions};
 use crate::lock::Lock;
 use crate::range::{self, Range};
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
@@ -106,6 +107,39 @@ pub fn begun_pause(
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
     registration.pausing(is_paused)
+}
+
+/// [`Kv::publish_with`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_publish(
+    kv: &Kv,
+    key: Vec<u8>,
+    value: Vec<u8>,
+    ttl: Duration,
+    options: PublishOptions,
+) -> Result<impl Future<Output = Result<Publication>> + Send + 'static + use<>> {
+    kv.publishing(key, value, ttl, options)
+}
+
+/// [`Publication::update`]. The change counts when this returns; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn checked_publication_update(
+    publication: &Publication,
+    value: Vec<u8>,
+) -> Result<impl Future<Output = Result<()>> + Send + 'static + use<>> {
+    publication.updating(value)
+}
+
+/// [`Publication::pause`] or [`Publication::resume`], as [`begun_pause`].
+pub fn begun_publication_pause(
+    publication: &Publication,
+    is_paused: bool,
+) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
+    publication.pausing(is_paused)
 }
 
 /// [`Client::discover`]. Arguments are checked now; the future does the rest.

@@ -38,6 +38,7 @@ pub use checked::{
     begun_pause, check_key, check_lease, checked_campaign, checked_discover, checked_lock, checked_range,
     checked_register, checked_services, checked_txn, checked_update,
 };
+pub use checked::{begun_publication_pause, checked_publication_update, checked_publish};
 pub use event_stream::{EventStream, Taken};
 pub use failure::{failed, invalid, maybe_applied, or_key, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._bytes import Key, Value, key_bytes, value_bytes
@@ -10,7 +11,8 @@ from gocore_etcd._call import Call, same
 from gocore_etcd._calls.lease import LeaseBase, lease_id
 from gocore_etcd._calls.owned import OwnedBase
 from gocore_etcd._events import Events
-from gocore_etcd._time import Timeout, request_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import limit as wait_limit
 from gocore_etcd._txn import (
     Listing,
     Op,
@@ -25,12 +27,14 @@ from gocore_etcd._txn import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from gocore_etcd._calls.client import ClientBase
     from gocore_etcd._native import KeyValue
     from gocore_etcd._txn import Compare
     from gocore_etcd._updates import WatchUpdate
+
+P = TypeVar("P")
 
 
 class KvBase:
@@ -73,6 +77,30 @@ class KvBase:
         wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
         under = lease_id(op, lease)
         return Call(op, lambda: _native.kv_put_with_prev(native, limit, wanted, content, under), read_put)
+
+    def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
+        op, native = "kv.put_if_absent", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        return Call(op, partial(_native.kv_put_if_absent, native, limit, wanted, content, lease_id(op, lease)), same)
+
+    def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
+        op = "kv.wait_for"
+        start = partial(_native.kv_wait_for, self._native, wait_limit(op, timeout), key_bytes(op, "key", key))
+        return Call(op, start, same)
+
+    def _publish(  # noqa: PLR0917
+        self,
+        make: Callable[[ClientBase, _native.Publication], P],
+        key: Key,
+        value: Value,
+        ttl: Seconds,
+        flags: tuple[bool, bool],
+        timeout: Timeout,
+    ) -> Call[P]:
+        op, native = "kv.publish", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        start = partial(_native.kv_publish, native, limit, wanted, content, nanoseconds(op, "ttl", ttl), flags)
+        return Call(op, start, partial(make, self._client))
 
     def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
         op, native = "kv.delete_with_prev", self._native

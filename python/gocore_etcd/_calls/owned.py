@@ -40,6 +40,13 @@ class OwnedBase(LosableBase):
         """
         return self._native.token
 
+    def remaining(self) -> float:
+        """Return for how many seconds it stays held if etcd confirms no further renewal; 0 once it is no longer held.
+
+        The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue.
+        """
+        return self._native.remaining()
+
     def guard(self) -> Guard:
         """Return a condition that etcd checks, for ``kv.txn(guard=...)``. It is true while this owner holds the key."""
         return self._native.guard()

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._calls.client import ClientBase
-    from gocore_etcd._native import Candidacy, Leadership, Lease, Lock, Registration
+    from gocore_etcd._native import Candidacy, Leadership, Lease, Lock, Publication, Registration
 
 
 class ReleasableBase:
@@ -22,9 +22,11 @@ class ReleasableBase:
 
     _release_op: ClassVar[str]
     """The name of the release in errors."""
-    _native: Lock | Leadership | Lease | Candidacy | Registration
+    _native: Lock | Leadership | Lease | Candidacy | Registration | Publication
 
-    def __init__(self, client: ClientBase, native: Lock | Leadership | Lease | Candidacy | Registration) -> None:
+    def __init__(
+        self, client: ClientBase, native: Lock | Leadership | Lease | Candidacy | Registration | Publication
+    ) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
         self._native = native

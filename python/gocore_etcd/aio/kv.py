@@ -6,9 +6,13 @@ from typing import TYPE_CHECKING, overload
 
 from gocore_etcd._calls.client import ClientBase
 from gocore_etcd._calls.kv import KvBase
-from gocore_etcd._time import DEFAULT, Timeout
+from gocore_etcd._calls.publication import keep
+from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from ._call import run_async
+from ._pending import Pending
+from .kv_view import KvView
+from .publication import Publication
 from .watch import Watch, deliver
 
 if TYPE_CHECKING:
@@ -60,6 +64,40 @@ class Kv(KvBase):
     ) -> PutResult:
         """Write a key and also return it as it was before, as :meth:`gocore_etcd.Kv.put_with_prev`."""
         return await run_async(self._put_with_prev(key, value, lease, timeout))
+
+    async def put_if_absent(
+        self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT
+    ) -> int | None:
+        """Write a key unless it exists, as :meth:`gocore_etcd.Kv.put_if_absent`."""
+        return await run_async(self._put_if_absent(key, value, lease, timeout))
+
+    async def wait_for(self, key: Key, timeout: Timeout = DEFAULT) -> KeyValue:
+        """Return a key as soon as it exists, as :meth:`gocore_etcd.Kv.wait_for`."""
+        return await run_async(self._wait_for(key, timeout))
+
+    def publish(
+        self,
+        key: Key,
+        value: Value,
+        ttl: Seconds = 15,
+        *,
+        exclusive: bool = False,
+        background: bool = False,
+        timeout: Timeout = DEFAULT,
+    ) -> Pending[Publication]:
+        """Publish a key, as :meth:`gocore_etcd.Kv.publish`. Await it, or use ``async with``.
+
+        If the task is cancelled while it waits, the key is removed in the background.
+        """
+
+        async def publish() -> Publication:
+            return keep(await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
+
+        return Pending("publish(...)", publish())
+
+    def view(self, key: Key | Range) -> KvView:
+        """Create a local copy of a range, as :meth:`gocore_etcd.Kv.view`. Not a coroutine."""
+        return KvView(self._client, key)
 
     async def delete(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> int:
         """Delete a key or a range and return the number of deleted keys."""

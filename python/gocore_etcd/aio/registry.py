@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd._calls import registry as calls
 from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._calls.publication import keep
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from ._call import run_async
@@ -86,6 +87,6 @@ class WithRegistry(ClientBase):
 
         async def register() -> Registration:
             call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout)
-            return calls.keep(await run_async(call))
+            return keep(await run_async(call))
 
         return Pending("register(...)", register())

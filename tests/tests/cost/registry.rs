@@ -29,3 +29,22 @@ async fn registering_costs_two_requests_and_updating_and_deregistering_one_each(
     });
     assert_eq!(bill.await, (2, 2), "a delete and a put");
 }
+
+#[tokio::test]
+async fn a_published_key_costs_what_a_registration_costs_and_creating_a_key_one_request() {
+    let server = Server::plain().await;
+    let kv = warm(&server).await.kv();
+    // Opens the streams that all share.
+    let _other = kv.publish("/other", "", TTL).await.expect("publish");
+    let view = kv.view("/other").expect("view");
+    view.wait_synced(1).await.expect("synced");
+    let bill = least(&server, async || {
+        let publication = kv.publish("/a", "1", TTL).await.expect("publish");
+        publication.update("2").await.expect("update");
+        publication.unpublish().await.expect("unpublish");
+    });
+    assert_eq!(bill.await, (4, 4), "grant, put, put, revoke");
+    assert_eq!(least(&server, async || _ = kv.put_if_absent("/b", "", 0).await.expect("put")).await, (1, 1));
+    assert_eq!(least(&server, async || drop(kv.wait_for("/b", TTL).await.expect("it exists"))).await, (1, 0));
+    assert_eq!(least(&server, async || assert!(view.get("/other").is_some())).await, (0, 0));
+}

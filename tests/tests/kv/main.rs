@@ -4,6 +4,7 @@ mod faults;
 mod keys;
 mod leases;
 mod leases_by_id;
+mod own_layout;
 mod pages;
 mod previous;
 mod ranges;

@@ -1,0 +1,151 @@
+//! A local copy of a range of keys. A background task keeps it up to date, and reading it needs no request.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use self::key_map::{KeyMap, KeyMapUpdater};
+use super::Kv;
+use crate::error::{Error, Result};
+use crate::key_value::{KeyValue, Listing};
+use crate::range::Range;
+use crate::view::{self, Content, Reader, Seen, Writer};
+
+mod key_map;
+
+const OP: &str = "kv.view";
+
+/// A local copy of a range of keys. Cheap to clone; clones share one view. It keeps its client alive and ends when the last
+/// clone is dropped.
+///
+/// It always shows the range as it was at one revision. While etcd is unavailable, it keeps its last content, and
+/// [`KvView::age`] says how old that is.
+#[derive(Clone)]
+pub struct KvView(Arc<Reader<KeyMap>>);
+
+impl Kv {
+    /// Creates a view of a range. It starts to read in the background at once; [`KvView::wait_synced`] waits for the result.
+    ///
+    /// It costs what a [watch](Kv::watch) costs. The time to apply a change grows with the logarithm of the number of keys.
+    ///
+    /// # Errors
+    /// InvalidArgument for an empty key, an end that is not after the key, or a range with options for reading, such as a
+    /// limit. Closed.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// let workers = client.kv().view(gocore_etcd_core::Range::prefix("/workers/"))?;
+    /// workers.wait_synced(0).await?;
+    /// println!("{} workers; the first: {:?}", workers.len(), workers.get("/workers/1"));
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn view(&self, range: impl Into<Range>) -> Result<KvView> {
+        let range = range.into();
+        range.check(OP)?;
+        if range != Range::between(range.key.clone(), range.end.clone()) {
+            return Err(Error::invalid(OP, "range", "a view has no limit, revision, order or other options"));
+        }
+        self.client.check_open(OP)?;
+        let (writer, reader) = view::open(&self.client, OP, range.key.clone(), range, KeyMap::default());
+        self.client.tasks().spawn(follow(writer));
+        Ok(KvView(Arc::new(reader)))
+    }
+}
+
+async fn follow(mut writer: Writer<KeyMap>) {
+    let mut updater = KeyMapUpdater::default();
+    while let Some(update) = writer.next().await {
+        updater.update(update);
+        writer.publish(|map| updater.apply(map));
+    }
+}
+
+impl KvView {
+    /// One key; None if the view does not have it. No request.
+    pub fn get(&self, key: impl AsRef<[u8]>) -> Option<KeyValue> {
+        let found = self.0.content().keys.get(key.as_ref()).cloned();
+        found.map(Arc::unwrap_or_clone)
+    }
+
+    /// A copy of all keys, sorted by key, with the revision that they are of. Empty before the first read. No request.
+    pub fn list(&self) -> Listing {
+        let map = self.0.content();
+        let (shared, revision) = (Vec::from_iter(map.keys.values().cloned()), map.progress().revision);
+        // The values are copied without keeping the view's task waiting.
+        drop(map);
+        let kvs: Vec<_> = shared.into_iter().map(Arc::unwrap_or_clone).collect();
+        Listing { count: kvs.len() as u64, kvs, more: false, revision }
+    }
+
+    /// The number of keys.
+    pub fn len(&self) -> usize {
+        self.0.content().len()
+    }
+
+    /// Whether there are no keys. That is also so before the first read.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// The revision of the store up to which the view contains all changes of its range; 0 before the first read.
+    pub fn revision(&self) -> i64 {
+        self.0.revision()
+    }
+
+    /// How long changes may have been missing from the view. It is zero while changes arrive as they happen. While etcd is
+    /// unavailable it counts from the loss of the connection; before the first read, from the creation of the view.
+    pub fn age(&self) -> Duration {
+        self.0.age()
+    }
+
+    /// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
+    /// are none. It waits without limit, also while etcd is unavailable.
+    ///
+    /// # Errors
+    /// Closed when the client was closed. PermissionDenied, Unauthenticated and the like while etcd denies access to the
+    /// range; the view keeps trying.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn wait_synced(&self, min_keys: usize) -> Result<()> {
+        self.0.wait_synced(min_keys).await
+    }
+
+    /// The future changes of the view. Any number of listeners may have their own.
+    pub fn changes(&self) -> KvViewChanges {
+        KvViewChanges { view: self.clone(), seen: Seen::default() }
+    }
+}
+
+impl fmt::Debug for KvView {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KvView").field("keys", &self.len()).field("revision", &self.revision()).finish_non_exhaustive()
+    }
+}
+
+/// The changes of a view. It keeps the view alive.
+#[derive(Clone, Debug)]
+pub struct KvViewChanges {
+    view: KvView,
+    seen: Seen,
+}
+
+impl KvViewChanges {
+    /// Returns the view's revision: at the first call as soon as the range was read, at each further call after a change. A
+    /// slow caller gets one result for several changes. It waits without limit.
+    ///
+    /// # Errors
+    /// Closed when the client was closed; no further change follows. PermissionDenied, Unauthenticated and the like when
+    /// etcd denies access to the range: they are returned once, and the view keeps trying.
+    ///
+    /// # Cancel safety
+    /// Safe: no change is lost.
+    pub async fn next(&mut self) -> Result<i64> {
+        self.view.0.next(&mut self.seen, |map| map.progress().revision).await
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,89 @@
+//! Calls that depend on whether a key exists: creating it, and waiting for it.
+
+use std::time::Duration;
+
+use super::Kv;
+use crate::error::{Error, ErrorKind, Result};
+use crate::key_value::KeyValue;
+use crate::range::{Range, check_key, check_lease};
+use crate::time::Deadline;
+use crate::transport::CallKind;
+use crate::txn::{Compare, Op, Txn};
+use crate::watch::{Change, Update};
+
+const WAIT_FOR: &str = "kv.wait_for";
+
+impl Kv {
+    /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key existed
+    /// and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// As for [`Kv::put_under`]. PermissionDenied also if the user may write the key but not read it.
+    pub async fn put_if_absent(
+        &self,
+        key: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        lease: i64,
+    ) -> Result<Option<i64>> {
+        const OP: &str = "kv.put_if_absent";
+        let key = key.into();
+        check_key(OP, &key)?;
+        check_lease(OP, lease)?;
+        let txn = Txn::new().when(Compare::absent(key.clone())).then(Op::put_under(key, value, lease));
+        let result = self.kv_client.clone().named(OP).commit(txn, CallKind::Write).await?;
+        Ok(result.succeeded.then_some(result.revision))
+    }
+
+    /// Returns a key as soon as it exists: at once, or when somebody writes it. It keeps waiting while etcd is unavailable.
+    ///
+    /// `timeout`: [`Duration::MAX`] is no limit, and zero a single read.
+    ///
+    /// 1 request and a watch; no proposal.
+    ///
+    /// # Errors
+    /// InvalidArgument for an empty key. DeadlineExceeded. PermissionDenied, Unauthenticated; Closed.
+    ///
+    /// # Cancel safety
+    /// Safe: it only reads.
+    pub async fn wait_for(&self, key: impl Into<Vec<u8>>, timeout: Duration) -> Result<KeyValue> {
+        let key = key.into();
+        check_key(WAIT_FOR, &key)?;
+        self.client.check_open(WAIT_FOR)?;
+        let (found, cause) = if timeout.is_zero() {
+            (self.get(key.clone()).await.transpose(), None)
+        } else {
+            let found = Deadline::after(timeout).limit(Box::pin(self.first_value(&key))).await.ok();
+            (found, self.kv_client.transport().why_unavailable())
+        };
+        let late = || {
+            let error = Error::new(ErrorKind::DeadlineExceeded, WAIT_FOR);
+            Err(match cause {
+                Some(cause) => error.with_source(cause),
+                None => error.with_detail("the key has not appeared"),
+            })
+        };
+        found.unwrap_or_else(late).map_err(|error| error.with_op(WAIT_FOR).or_key(&key))
+    }
+
+    async fn first_value(&self, key: &[u8]) -> Result<KeyValue> {
+        let mut watch = self.client.watches().snapshot_and_watch(Range::key(key));
+        loop {
+            let update = tokio::select! {
+                biased;
+                () = self.client.tasks().closing() => return Err(Error::closed(WAIT_FOR)),
+                update = watch.try_next() => update?,
+            };
+            let found = match update {
+                Update::Resync(mut snapshot) => snapshot.kvs.pop(),
+                Update::Events { mut changes, .. } => match changes.pop() {
+                    Some(Change::Put { kv, .. }) => Some(kv),
+                    _ => None,
+                },
+                Update::Connected(_) => None,
+            };
+            if let Some(kv) = found {
+                return Ok(kv);
+            }
+        }
+    }
+}

@@ -1,0 +1,51 @@
+"""Blocking publications: keys that stay in etcd as long as their program lives."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ._call import run_sync
+from ._calls.publication import PublicationBase
+from ._releasable import Releasable
+from ._time import DEFAULT, Timeout
+
+if TYPE_CHECKING:
+    from ._bytes import Value
+
+
+class Publication(PublicationBase, Releasable):
+    """A published key, until it is unpublished or its client is closed. Any thread may use it.
+
+    It has the states of a :class:`Registration`. As a context manager it is unpublished at the end. The ``timeout`` of
+    its methods is in seconds: by default, and at most, the client's ``request_timeout``.
+    """
+
+    def update(self, value: Value, *, timeout: Timeout = DEFAULT) -> None:
+        """Change the value. The lease stays the same.
+
+        Raises:
+            InvalidArgumentError: the value has more than 1 MiB. Nothing changes.
+            DeadlineExceededError: etcd is unavailable. The change is kept, and written as soon as etcd answers.
+            ConflictError: another process has taken over the key.
+            ClosedError: the key was unpublished.
+
+        """
+        run_sync(self._update(value, timeout))
+
+    def pause(self, *, timeout: Timeout = DEFAULT) -> None:
+        """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`."""
+        run_sync(self._pause(timeout, is_paused=True))
+
+    def resume(self, *, timeout: Timeout = DEFAULT) -> None:
+        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError."""
+        run_sync(self._pause(timeout, is_paused=False))
+
+    def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:
+        """Remove the key. A second call returns the result of the first.
+
+        Raises:
+            DeadlineExceededError: etcd is unavailable. The removal continues in the background, and the lease ends with
+                its TTL.
+
+        """
+        run_sync(self._release(timeout))

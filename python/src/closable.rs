@@ -1,0 +1,101 @@
+//! A view that Python can close while other threads use it.
+
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures_util::future::{self, Either};
+use futures_util::{Stream, StreamExt};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, failed};
+use gocore_etcd_core::{Error, ErrorKind, Result};
+use pyo3::prelude::*;
+
+use crate::call::{Call, enter};
+use crate::client::Connection;
+use crate::event_stream::EventStream;
+use crate::operation::Operation;
+
+/// A view of the core. It ends when it is closed or dropped.
+pub(crate) struct Closable<V>(ForkGuarded<Inner<V>>);
+
+struct Inner<V> {
+    op: &'static str,
+    /// For errors.
+    key: Vec<u8>,
+    connection: Arc<Connection>,
+    open: Mutex<Option<V>>,
+    /// Cancelled when the view is closed, to end the waits for it and its streams.
+    closed: CancelToken,
+}
+
+impl<V> Inner<V> {
+    fn open(&self) -> MutexGuard<'_, Option<V>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<V: Clone> Closable<V> {
+    pub(crate) fn new(op: &'static str, key: impl Into<Vec<u8>>, connection: Arc<Connection>, view: V) -> Self {
+        let (key, open) = (key.into(), Mutex::new(Some(view)));
+        Self(ForkGuarded::new(Inner { op, key, connection, open, closed: CancelToken::new() }))
+    }
+
+    /// # Errors
+    /// Closed; WrongContext in a forked child.
+    pub(crate) fn get(&self) -> Result<V> {
+        let op = self.0.peek().op;
+        self.0.get(op)?.open().clone().ok_or_else(|| closed(op))
+    }
+
+    /// As [`Closable::get`], with the errors as exceptions.
+    pub(crate) fn view(&self, py: Python<'_>) -> PyResult<V> {
+        enter(py, self.0.peek().op, || self.get())
+    }
+
+    /// Does nothing in a forked child, where the view belongs to the parent.
+    pub(crate) fn close(&self) {
+        if let Ok(inner) = self.0.get(self.0.peek().op) {
+            let view = inner.open().take();
+            inner.closed.cancel();
+            drop(view);
+        }
+    }
+
+    /// Starts a wait that also ends when the view is closed; the answer is None.
+    pub(crate) fn wait<F: Future<Output = Result<()>> + Send + 'static>(
+        &self,
+        py: Python<'_>,
+        call: Call<'_>,
+        wait: impl FnOnce(V) -> F,
+    ) -> PyResult<Operation> {
+        enter(py, call.op, || {
+            let Inner { op, key, connection, closed: token, .. } = self.0.get(call.op)?;
+            let (op, wait, token) = (*op, wait(self.get()?), token.clone());
+            let wait = async move {
+                match future::select(pin!(wait), pin!(token.cancelled())).await {
+                    Either::Left((result, _)) => result,
+                    Either::Right(_) => Err(closed(op)),
+                }
+            };
+            Ok(Operation::prepare(&connection.runtime, call.with_key(key), wait, |py, ()| Ok(py.None())))
+        })
+    }
+
+    /// Events that end when the view is closed.
+    pub(crate) fn events<E: Send + 'static, S: Stream<Item = Result<E>> + Send + 'static>(
+        &self,
+        py: Python<'_>,
+        source: impl FnOnce(V) -> S,
+        convert: fn(Python<'_>, E) -> PyResult<Py<PyAny>>,
+    ) -> PyResult<EventStream> {
+        let Inner { op, connection, closed: token, .. } = self.0.peek();
+        enter(py, op, || {
+            let (source, token) = (source(self.get()?), token.clone());
+            let events = source.take_until(async move { token.cancelled().await });
+            Ok(EventStream::new(&connection.runtime, op, events, convert))
+        })
+    }
+}
+
+fn closed(op: &'static str) -> Error {
+    failed(ErrorKind::Closed, op, "it was closed by its owner")
+}

@@ -1,0 +1,110 @@
+//! Keys in a layout of the user's own: publishing, viewing, creating and awaiting them.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationState};
+use gocore_etcd_tests::story::{client, client_of_user};
+use gocore_etcd_tests::{Proxy, Server, eventually};
+
+use crate::story::{SOON, alone, client_of, fails, names, with_keys};
+
+const LONG: Duration = Duration::from_secs(60);
+
+async fn until_shown(view: &KvView, wanted: &[&str]) {
+    eventually(SOON, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
+    let (server, other) = alone().await;
+    let proxy = Proxy::start(server.address());
+    let (ours, key) = (client([proxy.endpoint()]).await, b"/workers/\xff\0".to_vec());
+    let worker = ours.kv().publish(key.clone(), "idle", LONG).await.expect("publish");
+    assert_eq!((worker.key(), worker.state()), (key.as_slice(), RegistrationState::Registered));
+    proxy.cut();
+    other.leases().revoke(worker.lease_id()).await.expect("as if it had expired");
+    let (updated, ()) = tokio::join!(worker.update("busy"), async { proxy.pass() });
+    drop(updated);
+    assert_eq!(other.kv().wait_for(key.clone(), SOON).await.expect("it is back").value, b"busy");
+    ours.close().await.expect("close");
+    assert_eq!((other.kv().get(key).await.expect("get"), worker.state()), (None, RegistrationState::Deregistered));
+}
+
+#[tokio::test]
+async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_value() {
+    let (server, ours) = alone().await;
+    let (other, exclusive) = (client_of(&server).await.kv(), PublishOptions::new().exclusive(true));
+    let older = ours.kv().publish("/a", "s3cret", LONG).await.expect("publish");
+    let refused = other.publish_with("/a", "other", LONG, exclusive).await.expect_err("the key exists");
+    let newer = other.publish("/a", "s3cret too", LONG).await.expect("publish");
+    eventually(SOON, "the conflict", async || (older.state() == RegistrationState::Conflict).then_some(())).await;
+    let lost = older.update("mine").await.expect_err("the key is the other's");
+    assert_eq!([refused.kind(), lost.kind()], [ErrorKind::AlreadyExists, ErrorKind::Conflict]);
+    assert!(!format!("{refused} {lost} {newer:?}").contains("s3cret"));
+    older.unpublish().await.expect("unpublish");
+    assert_eq!(other.get("/a").await.expect("get").map(|kv| kv.lease), Some(newer.lease_id()));
+    fails(ErrorKind::InvalidArgument, newer.update(vec![0; (1 << 20) + 1]).await);
+    drop(newer);
+    drop(other.publish_with("/a", "again", LONG, exclusive).await.expect("the client has dropped its own"));
+}
+
+#[tokio::test]
+async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compaction() {
+    let (server, other) = alone().await;
+    let proxy = Proxy::start(server.address());
+    let ours = client([proxy.endpoint()]).await;
+    with_keys(&other, &["/w/1", "/w/2", "/x"]).await;
+    let view = ours.kv().view(Range::prefix("/w/")).expect("view");
+    view.wait_synced(2).await.expect("synced");
+    let mut changes = view.changes();
+    assert_eq!(changes.next().await.expect("the first read"), view.revision());
+    let revision = other.kv().put("/w/1", "new").await.expect("put");
+    assert_eq!(changes.next().await.expect("a change"), revision);
+    assert_eq!((view.get("/w/1").expect("shown").value, view.get("/x"), view.len()), (b"new".to_vec(), None, 2));
+
+    proxy.cut();
+    eventually(SOON, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
+    other.kv().delete("/w/1").await.expect("delete");
+    let last = with_keys(&other, &["/w/3", "/x"]).await[1];
+    server.client().await.kv_client().compact(last, None).await.expect("compact");
+    assert_eq!(names(&view.list()), ["/w/1", "/w/2"]);
+    proxy.pass();
+    until_shown(&view, &["/w/2", "/w/3"]).await;
+    eventually(SOON, "it is current", async || view.age().is_zero().then_some(())).await;
+    fails(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
+    ours.close().await.expect("close");
+    fails(ErrorKind::Closed, view.wait_synced(5).await);
+    assert_eq!(view.len(), 2);
+}
+
+#[tokio::test]
+async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value() {
+    let (_server, ours) = alone().await;
+    let kv = ours.kv();
+    for timeout in [Duration::ZERO, Duration::from_millis(20)] {
+        let error = kv.wait_for("/ready", timeout).await.expect_err("it does not exist");
+        assert_eq!((error.kind(), error.key()), (ErrorKind::DeadlineExceeded, Some("/ready")), "{error}");
+    }
+    let lease = ours.lease(LONG).await.expect("lease");
+    let creating = async {
+        eventually(SOON, "the watch", async || (!ours.status().watches.is_empty()).then_some(())).await;
+        join_all((0..10).map(|n| kv.put_if_absent("/ready", n.to_string(), lease.id()))).await
+    };
+    let (awaited, created) = tokio::join!(kv.wait_for("/ready", Duration::MAX), creating);
+    let awaited = awaited.expect("it has appeared");
+    let revisions: Vec<i64> = created.into_iter().filter_map(|result| result.expect("no error")).collect();
+    assert_eq!((revisions, awaited.lease), (vec![awaited.mod_revision], lease.id()));
+    assert_eq!(kv.wait_for("/ready", SOON).await.expect("it exists"), awaited);
+    let (closed, _) = tokio::join!(kv.wait_for("/never", Duration::MAX), ours.close());
+    fails(ErrorKind::Closed, closed);
+}
+
+#[tokio::test]
+async fn nobody_waits_for_keys_that_the_user_may_not_read() {
+    let server = Server::restricted().await;
+    let kv = client_of_user(&server).await.kv();
+    fails(ErrorKind::PermissionDenied, kv.wait_for("/foreign", SOON).await);
+    fails(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);
+    assert_eq!(kv.publish("/foreign", "", LONG).await.expect_err("denied").kind(), ErrorKind::PermissionDenied);
+}
