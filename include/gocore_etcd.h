@@ -144,6 +144,12 @@ typedef struct gocore_etcd_config_change gocore_etcd_config_change;
 /* The changed configuration that a gocore_etcd_config_update_callback returns. */
 typedef struct gocore_etcd_config_draft gocore_etcd_config_draft;
 
+/* The recorded versions of a configuration, the oldest first.
+ *
+ * Ownership: freed with gocore_etcd_config_history_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_config_history gocore_etcd_config_history;
+
 /* The configuration of a program.
  *
  * Ownership: freed with gocore_etcd_config_manager_free; it keeps its sources alive. Threads: any number at once.
@@ -3401,11 +3407,20 @@ typedef struct gocore_etcd_config_source_options {
     int32_t allow_nested_name;
     /* Must be zero. */
     int32_t reserved;
+    /* 1: each save that changes something records a version; see "Configuration documents: history". 0: none does. */
+    int32_t history;
+    /* Must be zero. */
+    int32_t reserved_2;
+    /* How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else 100. */
+    int64_t history_max_versions;
+    /* How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
+       version was recorded with, or else 8 MiB. */
+    int64_t history_max_bytes;
 } gocore_etcd_config_source_options;
 
 /* Every field of gocore_etcd_config_source_options at its default. */
 #define GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_config_source_options), 0, 0 }
+    { sizeof(gocore_etcd_config_source_options), 0, 0, 0, 0, 0, 0 }
 
 /* Options for saving a document. */
 typedef struct gocore_etcd_config_save_options {
@@ -3415,11 +3430,13 @@ typedef struct gocore_etcd_config_save_options {
        nothing is stored. If the condition does not hold, the call fails with CONFLICT and nothing changes. 0: save in
        any case. Files have no revisions: for them only 0 and -1 are allowed, anything else is UNSUPPORTED. */
     int64_t if_revision;
+    /* The message that a source with `history` records, at most 1,024 bytes. Other sources refuse it. NULL: none. */
+    const char *message;
 } gocore_etcd_config_save_options;
 
 /* Every field of gocore_etcd_config_save_options at its default. */
 #define GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_config_save_options), 0 }
+    { sizeof(gocore_etcd_config_save_options), 0, NULL }
 
 /* Opens the configuration `name` in etcd, below the client's prefix. `*source` is its source. Sends no request.
  *
@@ -3490,6 +3507,21 @@ gocore_etcd_status gocore_etcd_config_source_save(gocore_etcd_config_source *sou
                                                   int64_t timeout_ms,
                                                   int64_t *revision,
                                                   gocore_etcd_error **err);
+
+/* Loads the document of `other`, and saves it in `source`. Unlike JSON text, this keeps how the values were written:
+ * 1.10 stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+ *
+ * The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of gocore_etcd_config_source_load and
+ * gocore_etcd_config_source_save. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_save_from(gocore_etcd_config_source *source,
+                                                       gocore_etcd_config_source *other,
+                                                       const gocore_etcd_config_save_options *options,
+                                                       int64_t timeout_ms,
+                                                       int64_t *revision,
+                                                       gocore_etcd_error **err);
 
 /* Frees a source. The stored document does not change, and subscriptions to it continue. NULL is allowed.
  *
@@ -3641,6 +3673,271 @@ gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_sourc
                                                         void *user_data,
                                                         gocore_etcd_user_free user_free,
                                                         gocore_etcd_error **err);
+
+/* As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
+ * possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_source_save_from. At the time limit the callback
+ * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ *
+ * Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
+ * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_save_from_async(gocore_etcd_config_source *source,
+                                                             gocore_etcd_config_source *other,
+                                                             const gocore_etcd_config_save_options *options,
+                                                             int64_t timeout_ms,
+                                                             gocore_etcd_config_save_callback callback,
+                                                             void *user_data,
+                                                             gocore_etcd_user_free user_free,
+                                                             gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Configuration documents: versions
+ *
+ * The list that gocore_etcd_config_source_history returns. It is a plain value: it belongs to no source and outlives it.
+ */
+
+/* The number of versions.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+size_t gocore_etcd_config_history_len(const gocore_etcd_config_history *history);
+
+/* The number of the version at `index`. Versions count from 1.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_config_history_version(const gocore_etcd_config_history *history,
+                                           size_t index);
+
+/* The revision of the save at `index`. For changes by others, that of their newest value.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_config_history_revision(const gocore_etcd_config_history *history,
+                                            size_t index);
+
+/* When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_config_history_time(const gocore_etcd_config_history *history,
+                                        size_t index);
+
+/* The size of the copy at `index`, in bytes. 0 for a deletion.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+uint64_t gocore_etcd_config_history_size(const gocore_etcd_config_history *history,
+                                         size_t index);
+
+/* Whether programs without a history wrote the version at `index`, with one or several changes.
+ *
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+bool gocore_etcd_config_history_by_others(const gocore_etcd_config_history *history,
+                                          size_t index);
+
+/* The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
+ *
+ * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_config_history_user(const gocore_etcd_config_history *history,
+                                            size_t index);
+
+/* The host that saved the version at `index`. "" for changes by others.
+ *
+ * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_config_history_host(const gocore_etcd_config_history *history,
+                                            size_t index);
+
+/* What was done at `index`, for people, such as "save" or "rollback to version 3". "damaged" for an entry that
+ * cannot be read.
+ *
+ * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_config_history_action(const gocore_etcd_config_history *history,
+                                              size_t index);
+
+/* The message of the save at `index`; may be "".
+ *
+ * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_config_history_message(const gocore_etcd_config_history *history,
+                                               size_t index);
+
+/* Frees a list of versions. NULL is allowed.
+ *
+ * Ownership: takes `history`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_config_history_free(gocore_etcd_config_history *history);
+
+/* =================================================================================================================
+ * Configuration documents: history
+ *
+ * A source in etcd with the option `history` records a version with each save that changes something: the time, the user,
+ * the host, and a copy of the stored bytes, in the same revision. What programs without the option have written in between
+ * is recorded by the next such save, as changed by others. A user who may not write the history saves without it, and a
+ * warning names the missing permission. The functions here work with any source in etcd.
+ */
+
+/* In place of a version: the document before the last change, also if that change was not recorded. */
+#define GOCORE_ETCD_PREVIOUS_VERSION (-1)
+
+/* Receives the result of gocore_etcd_config_source_history_async. With GOCORE_ETCD_STATUS_OK `history` is the list and
+ * `err` is NULL. Otherwise `history` is NULL. The callback owns both and must free them.
+ */
+typedef void (*gocore_etcd_config_history_callback)(void *user_data,
+                                                    gocore_etcd_status status,
+                                                    gocore_etcd_config_history *history,
+                                                    gocore_etcd_error *err);
+
+/* Lists the recorded versions. `*history` is the list, the oldest first.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no copies.
+ *
+ * Ownership: the caller frees `*history` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a
+ * file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_history(gocore_etcd_config_source *source,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_config_history **history,
+                                                     gocore_etcd_error **err);
+
+/* Reads the document of a `version`, or of GOCORE_ETCD_PREVIOUS_VERSION. `*json` is the document.
+ *
+ * `timeout_ms`: 0 is the client's request timeout for each request. Cost: two requests for a version.
+ *
+ * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
+ * INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged or
+ * has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+ * PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_load_version(gocore_etcd_config_source *source,
+                                                          int64_t version,
+                                                          int64_t timeout_ms,
+                                                          char **json,
+                                                          gocore_etcd_error **err);
+
+/* Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change. It
+ * is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
+ * (which may be NULL) is the revision of the save.
+ *
+ * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request. Cost: four requests for a
+ * version.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is
+ * unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if somebody else saves during the call, or
+ * the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ * unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED; CLOSED.
+ * Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source *source,
+                                                      int64_t version,
+                                                      const gocore_etcd_config_save_options *options,
+                                                      int64_t timeout_ms,
+                                                      int64_t *revision,
+                                                      gocore_etcd_error **err);
+
+/* Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd itself
+ * keeps deleted values until its next compaction.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file;
+ * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_forget_history(gocore_etcd_config_source *source,
+                                                            int64_t timeout_ms,
+                                                            gocore_etcd_error **err);
+
+/* As gocore_etcd_config_source_history, without waiting: `callback` runs exactly once with the result,
+ * possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_source_history. At the time limit the callback
+ * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ *
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is
+ * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_history_async(gocore_etcd_config_source *source,
+                                                           int64_t timeout_ms,
+                                                           gocore_etcd_config_history_callback callback,
+                                                           void *user_data,
+                                                           gocore_etcd_user_free user_free,
+                                                           gocore_etcd_error **err);
+
+/* As gocore_etcd_config_source_load_version, without waiting: `callback` runs exactly once with the result,
+ * possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_source_load_version. At the time limit the callback
+ * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ *
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
+ * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_load_version_async(gocore_etcd_config_source *source,
+                                                                int64_t version,
+                                                                int64_t timeout_ms,
+                                                                gocore_etcd_config_load_callback callback,
+                                                                void *user_data,
+                                                                gocore_etcd_user_free user_free,
+                                                                gocore_etcd_error **err);
+
+/* As gocore_etcd_config_source_rollback, without waiting: `callback` runs exactly once with the result,
+ * possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_source_rollback. At the time limit the callback
+ * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ *
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
+ * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_rollback_async(gocore_etcd_config_source *source,
+                                                            int64_t version,
+                                                            const gocore_etcd_config_save_options *options,
+                                                            int64_t timeout_ms,
+                                                            gocore_etcd_config_save_callback callback,
+                                                            void *user_data,
+                                                            gocore_etcd_user_free user_free,
+                                                            gocore_etcd_error **err);
+
+/* As gocore_etcd_config_source_forget_history, without waiting: `callback` runs exactly once with the result,
+ * possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_source_forget_history. At the time limit the callback
+ * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ *
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
+ * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_config_source *source,
+                                                                  int64_t timeout_ms,
+                                                                  gocore_etcd_done_callback callback,
+                                                                  void *user_data,
+                                                                  gocore_etcd_user_free user_free,
+                                                                  gocore_etcd_error **err);
 
 /* =================================================================================================================
  * Configuration manager

@@ -40,6 +40,7 @@
 #include "gocore_etcd/config.hpp"
 #include "gocore_etcd/config_manager.hpp"
 #include "gocore_etcd/config_source.hpp"
+#include "gocore_etcd/config_version.hpp"
 #include "gocore_etcd/descriptor.hpp"
 #include "gocore_etcd/discovery.hpp"
 #include "gocore_etcd/election.hpp"

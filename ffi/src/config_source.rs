@@ -11,10 +11,11 @@
 use std::ffi::{CString, c_char};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, invalid, unreadable};
-use gocore_etcd_core::{ConfigSourceOptions, Document, EtcdSource, FileSource, Result, Source};
+use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed, invalid, unreadable};
+use gocore_etcd_core::config::HistoryOptions;
+use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
-use crate::args::{Handle, Input, flag, handle, input, limit, must_be_zero, text};
+use crate::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_text, text};
 use crate::background::Background;
 use crate::callback::CallbackExecutor;
 use crate::client::gocore_etcd_client;
@@ -35,6 +36,15 @@ pub struct gocore_etcd_config_source_options {
     pub allow_nested_name: i32,
     /// Must be zero.
     pub reserved: i32,
+    /// 1: each save that changes something records a version; see "Configuration documents: history". 0: none does.
+    pub history: i32,
+    /// Must be zero.
+    pub reserved_2: i32,
+    /// How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else 100.
+    pub history_max_versions: i64,
+    /// How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
+    /// version was recorded with, or else 8 MiB.
+    pub history_max_bytes: i64,
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
@@ -52,9 +62,11 @@ pub struct gocore_etcd_config_save_options {
     /// nothing is stored. If the condition does not hold, the call fails with CONFLICT and nothing changes. 0: save in
     /// any case. Files have no revisions: for them only 0 and -1 are allowed, anything else is UNSUPPORTED.
     pub if_revision: i64,
+    /// The message that a source with `history` records, at most 1,024 bytes. Other sources refuse it. NULL: none.
+    pub message: *const c_char,
 }
 
-// SAFETY: repr(C), begins with the size; numbers.
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl Input for gocore_etcd_config_save_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, if_revision) + size_of::<i64>();
 }
@@ -94,6 +106,15 @@ impl SourceShared {
         }
     }
 
+    /// The source in etcd for one call, which ends its requests itself.
+    pub(crate) fn in_etcd(&self, op: &'static str, limit: Limit) -> Result<EtcdSource> {
+        match (&self.location, limit.for_request()) {
+            (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
+            (Location::Etcd(source), None) => Ok(source.clone()),
+            (Location::File(_), _) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+        }
+    }
+
     /// The source for one call, and the time limit for waiting. A source in etcd ends its requests itself and then
     /// knows whether they may have been applied.
     pub(crate) fn with_limit(&self, limit: Limit) -> (Box<dyn Source>, Limit) {
@@ -115,35 +136,77 @@ pub(crate) fn json(document: &Document) -> CString {
     CString::new(document.to_json()).unwrap_or_default()
 }
 
-/// The document to save, and the condition for saving it.
-pub(crate) struct Save {
-    document: Document,
+/// The options of a save or a rollback.
+#[derive(Default)]
+pub(crate) struct SaveOptions {
     /// 0: only if nothing is stored. None: in any case.
-    if_revision: Option<i64>,
+    pub(crate) if_revision: Option<i64>,
+    pub(crate) message: String,
 }
 
-impl Save {
-    pub(crate) fn read(
-        op: &'static str,
-        json: *const c_char,
-        options: *const gocore_etcd_config_save_options,
-    ) -> Result<Self> {
-        let document = document(op, "json", json)?;
-        let if_revision = match input(op, "options", options)?.map_or(0, |options| options.if_revision) {
+impl SaveOptions {
+    pub(crate) fn read(op: &'static str, options: *const gocore_etcd_config_save_options) -> Result<Self> {
+        let Some(options) = input(op, "options", options)? else { return Ok(Self::default()) };
+        let if_revision = match options.if_revision {
             0 => None,
             -1 => Some(0),
             revision if revision > 0 => Some(revision),
             revision => return Err(invalid(op, "options.if_revision", format!("{revision} is no revision"))),
         };
-        Ok(Self { document, if_revision })
+        let message = optional_text(op, "options.message", options.message)?.unwrap_or_default().to_owned();
+        Ok(Self { if_revision, message })
+    }
+}
+
+/// Where a document is saved, and on which condition.
+pub(crate) struct Save {
+    source: Box<dyn Source>,
+    if_revision: Option<i64>,
+}
+
+impl Save {
+    /// Also returns the time limit for waiting.
+    pub(crate) fn new(
+        op: &'static str,
+        source: &SourceShared,
+        options: *const gocore_etcd_config_save_options,
+        timeout_ms: i64,
+    ) -> Result<(Self, Limit)> {
+        let (SaveOptions { if_revision, message }, limit) = (SaveOptions::read(op, options)?, limit(op, timeout_ms)?);
+        let (source, limit): (Box<dyn Source>, _) = match message.is_empty() {
+            true => source.with_limit(limit),
+            false => (Box::new(source.in_etcd(op, limit)?.with_message(&message)), Limit::Never),
+        };
+        Ok((Self { source, if_revision }, limit))
     }
 
-    pub(crate) async fn to(self, source: Box<dyn Source>) -> Result<i64> {
+    /// The key for errors that name none.
+    pub(crate) fn key(&self) -> String {
+        self.source.name().to_owned()
+    }
+
+    pub(crate) async fn of(self, document: Document) -> Result<i64> {
         match self.if_revision {
-            None => source.save(&self.document).await,
-            Some(revision) => source.save_if(&self.document, revision).await,
+            None => self.source.save(&document).await,
+            Some(revision) => self.source.save_if(&document, revision).await,
         }
     }
+}
+
+fn history_options(op: &'static str, options: &gocore_etcd_config_source_options) -> Result<Option<HistoryOptions>> {
+    must_be_zero(op, "options.reserved_2", options.reserved_2)?;
+    let (is_on, mut history) = (flag(op, "options.history", options.history)?, HistoryOptions::default());
+    // The core refuses 0, and so negative numbers.
+    if options.history_max_versions != 0 {
+        history = history.max_versions(options.history_max_versions.try_into().unwrap_or(0));
+    }
+    if options.history_max_bytes != 0 {
+        history = history.max_bytes(options.history_max_bytes.try_into().unwrap_or(0));
+    }
+    if !is_on && history != HistoryOptions::default() {
+        return Err(invalid(op, "options.history", "must be 1 if a limit of the history is set"));
+    }
+    Ok(is_on.then_some(history))
 }
 
 /// Opens the configuration `name` in etcd, below the client's prefix. `*source` is its source. Sends no request.
@@ -166,11 +229,17 @@ pub extern "C" fn gocore_etcd_config_source_open(
         let client = handle(op, "client", client)?;
         let name = text(op, "name", name)?;
         let mut given = ConfigSourceOptions::default();
+        let mut history = None;
         if let Some(options) = input(op, "options", options)? {
+            history = history_options(op, &options)?;
             given.allow_nested_name = flag(op, "options.allow_nested_name", options.allow_nested_name)?;
             must_be_zero(op, "options.reserved", options.reserved)?;
         }
-        let location = Location::Etcd(client.client.config_source_with(name, given)?);
+        let source = client.client.config_source_with(name, given)?;
+        let location = Location::Etcd(match history {
+            Some(history) => source.with_history(history)?,
+            None => source,
+        });
         let shared = SourceShared { location, background: client.background.clone() };
         out.give(gocore_etcd_config_source(ForkGuarded::new(Arc::new(shared))));
         Ok(OK)
@@ -263,11 +332,41 @@ pub extern "C" fn gocore_etcd_config_source_save(
     enter(op, err, || {
         let out = Plain::new(revision);
         let source = handle(op, "source", source)?;
-        let save = Save::read(op, json, options)?;
-        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
-        let key = limited.name().to_owned();
-        let saved = source.background.wait(op, limit, save.to(limited));
+        let document = document(op, "json", json)?;
+        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
+        let key = save.key();
+        let saved = source.background.wait(op, limit, save.of(document));
         out.put(saved.map_err(|error| given_up(error, limit, &key))?);
+        Ok(OK)
+    })
+}
+
+/// Loads the document of `other`, and saves it in `source`. Unlike JSON text, this keeps how the values were written:
+/// 1.10 stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+///
+/// The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of gocore_etcd_config_source_load and
+/// gocore_etcd_config_source_save. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save_from(
+    source: *mut gocore_etcd_config_source,
+    other: *mut gocore_etcd_config_source,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.save";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
+        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
+        let document = other.background.wait(op, load_limit, async move { from.load().await })?;
+        let key = save.key();
+        let saved = source.background.wait(op, save_limit, save.of(document));
+        out.put(saved.map_err(|error| given_up(error, save_limit, &key))?);
         Ok(OK)
     })
 }

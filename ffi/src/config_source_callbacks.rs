@@ -6,14 +6,14 @@ use std::ffi::{CString, c_char, c_void};
 use std::ptr;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::CancelToken;
+use gocore_etcd_core::bridge::{CancelToken, Limit};
 use gocore_etcd_core::{Document, Result};
 
 use crate::args::{handle, limit};
 use crate::callback::completion::{Callback, Ready, begin};
 use crate::callback::stream::{listen, subscribe};
 use crate::config_change::gocore_etcd_config_change;
-use crate::config_source::{Save, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
+use crate::config_source::{Save, document, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 
@@ -148,10 +148,42 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
 ) -> gocore_etcd_status {
     begin("config.save_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
-        let save = Save::read(op, json, options)?;
-        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
-        let (limits, key) = ((limit, CancelToken::new()), limited.name().to_owned());
+        let document = document(op, "json", json)?;
+        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (limits, key) = ((limit, CancelToken::new()), save.key());
         let owner = source.background.clone();
-        Ok(Ready { owner, limits, key, writes: true, work: save.to(limited), make: |revision, _| revision })
+        Ok(Ready { owner, limits, key, writes: true, work: save.of(document), make: |revision, _| revision })
+    })
+}
+
+/// As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_save_from. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save_from_async(
+    source: *mut gocore_etcd_config_source,
+    other: *mut gocore_etcd_config_source,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_save_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.save_from_async", callback, (user_data, user_free), err, |op| {
+        let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
+        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
+        let limit = if save_limit == Limit::Never { load_limit } else { save_limit };
+        let (owner, limits, key) = (source.background.clone(), (limit, CancelToken::new()), save.key());
+        let work = async move { save.of(from.load().await?).await };
+        Ok(Ready { owner, limits, key, writes: true, work, make: |revision, _| revision })
     })
 }

@@ -14,7 +14,7 @@
 //! - [`lock`], [`lock_callbacks`]
 //! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`]
 //! - [`discovery`], [`service_listing`], [`service_event`], [`service_view`], [`service_pick`]
-//! - [`config_source`], [`config_change`], [`config_source_callbacks`]
+//! - [`config_source`], [`config_change`], [`config_source_callbacks`], [`config_version`], [`config_history`]
 //! - [`config_manager`], [`config_manager_callbacks`]
 //! - [`election`], [`leader`], [`leadership`], [`election_callbacks`], [`candidacy`], [`election_run`]
 //!
@@ -108,6 +108,10 @@ pub mod config_source;
 pub mod config_change;
 
 pub mod config_source_callbacks;
+
+pub mod config_version;
+
+pub mod config_history;
 
 pub mod config_manager;
 

@@ -3,6 +3,7 @@
 #ifndef GOCORE_ETCD_CONFIG_SOURCE_HPP
 #define GOCORE_ETCD_CONFIG_SOURCE_HPP
 
+#include "config_version.hpp"
 #include "subscription.hpp"
 
 #include <optional>
@@ -16,6 +17,12 @@ struct ConfigSourceOptions {
     /// Allows a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
     /// "billing": loading "billing" returns them too, and saving it deletes them.
     bool allow_nested_name = false;
+    /// Whether each save that changes something records a version: see ConfigSource::history.
+    bool history = false;
+    /// How many versions are kept, from 2 to 1,000, and how many bytes their copies may have together. 0: the limit that
+    /// the newest version was recorded with, or else 100 versions and 8 MiB.
+    int64_t history_max_versions = 0;
+    int64_t history_max_bytes = 0;
 };
 
 /// A document that was loaded.
@@ -31,6 +38,8 @@ struct ConfigSaveOptions {
     /// nothing is stored. Empty: in any case.
     std::optional<int64_t> if_revision = {};
     Timeout timeout = {};
+    /// The message that a source with a history records, at most 1,024 bytes. Other sources refuse it.
+    std::string message = {};
 };
 
 /// One change of a watched document. Cheap to copy, and may be kept.
@@ -74,9 +83,13 @@ private:
 
 namespace detail {
 
-inline gocore_etcd_config_save_options plain(const ConfigSaveOptions &options) noexcept
+/// The options as a struct of C, which borrows the message. Empty if that contains NUL.
+inline std::optional<gocore_etcd_config_save_options> plain(const ConfigSaveOptions &options, Error &error) noexcept
 {
     gocore_etcd_config_save_options plain = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
+    plain.message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
+    if (plain.message == nullptr)
+        return {};
     // In C, zero is the default and means no condition.
     if (options.if_revision)
         plain.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
@@ -96,6 +109,22 @@ inline const char *config_name(const std::string &name, Error &error) noexcept
 
 /// A text that a C function returned, and that must be freed.
 using Text = Handle<char, gocore_etcd_string_free>;
+
+/// As started, for a call that loads a document. The handler receives a ConfigDocument and the error.
+template <typename Handler, typename Start> bool loaded(Handler &&handler, Error &error, Start &&start) noexcept
+{
+    using Data = UserData<Handler>;
+    const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json, int64_t revision,
+                                                         gocore_etcd_error *failure) {
+        const Text held(json);
+        Error problem(failure);
+        ConfigDocument document;
+        if (!attempt([&] { document = {std::string(view(json)), revision}; }))
+            problem = out_of_memory(false);
+        guarded([&] { Data::of(data)(std::move(document), std::move(problem)); });
+    };
+    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+}
 
 } // namespace detail
 
@@ -141,17 +170,7 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool load_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        using Data = detail::UserData<Handler>;
-        const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json,
-                                                             int64_t revision, gocore_etcd_error *failure) {
-            const detail::Text held(json);
-            Error problem(failure);
-            ConfigDocument document;
-            if (!detail::attempt([&] { document = {std::string(detail::view(json)), revision}; }))
-                problem = detail::out_of_memory(false);
-            detail::guarded([&] { Data::of(data)(std::move(document), std::move(problem)); });
-        };
-        return detail::started(std::forward<Handler>(handler), error, callback, [&](auto... given) {
+        return detail::loaded(std::forward<Handler>(handler), error, [&](auto... given) {
             return gocore_etcd_config_source_load_async(handle_.get(), timeout.for_request(), given...,
                                                         detail::Slot(error));
         });
@@ -159,11 +178,11 @@ public:
     /// Replaces the whole document. Returns the revision, or 0 for a file.
     int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_config_save_options given = detail::plain(options);
-        const char *document = detail::json_text(json, error);
+        const auto given = detail::plain(options, error);
+        const char *document = given ? detail::json_text(json, error) : nullptr;
         int64_t revision = 0;
         if (document != nullptr)
-            gocore_etcd_config_source_save(handle_.get(), document, &given, options.timeout.for_request(), &revision,
+            gocore_etcd_config_source_save(handle_.get(), document, &*given, options.timeout.for_request(), &revision,
                                            detail::Slot(error));
         return revision;
     }
@@ -172,13 +191,115 @@ public:
     bool save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler,
                     Error &error) const noexcept
     {
-        const gocore_etcd_config_save_options plain = detail::plain(options);
-        const char *document = detail::json_text(json, error);
+        const auto plain = detail::plain(options, error);
+        const char *document = plain ? detail::json_text(json, error) : nullptr;
         const auto start = [&](auto... given) {
-            return gocore_etcd_config_source_save_async(handle_.get(), document, &plain, options.timeout.for_request(),
+            return gocore_etcd_config_source_save_async(handle_.get(), document, &*plain, options.timeout.for_request(),
                                                         given..., detail::Slot(error));
         };
         return document != nullptr && detail::counted<int64_t>(std::forward<Handler>(handler), error, start);
+    }
+    /// Loads the document of `other` and saves it here. Unlike JSON text, this keeps how the values were written: 1.10
+    /// stays 1.10.
+    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options, Error &error) const noexcept
+    {
+        int64_t revision = 0;
+        if (const auto plain = detail::plain(options, error))
+            gocore_etcd_config_source_save_from(handle_.get(), other.handle_.get(), &*plain,
+                                                options.timeout.for_request(), &revision, detail::Slot(error));
+        return revision;
+    }
+    /// As save_from, without blocking; see save_async.
+    template <typename Handler>
+    bool save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler,
+                         Error &error) const noexcept
+    {
+        const auto plain = detail::plain(options, error);
+        return plain && detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+            return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*plain,
+                                                             options.timeout.for_request(), given...,
+                                                             detail::Slot(error));
+        });
+    }
+    /// Lists the versions that sources with ConfigSourceOptions::history have recorded, the oldest first. UNSUPPORTED
+    /// for a file, as are load_version, rollback and forget_history.
+    std::vector<ConfigVersion> history(Timeout timeout, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            gocore_etcd_config_history *found = nullptr;
+            gocore_etcd_config_source_history(handle_.get(), timeout.for_request(), &found, detail::Slot(error));
+            const detail::Handle<gocore_etcd_config_history, gocore_etcd_config_history_free> held(found);
+            return detail::copied_versions(found);
+        });
+    }
+    /// As history, without blocking; see load_async. The handler is `handler(std::vector<ConfigVersion>, Error)`.
+    template <typename Handler> bool history_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        const auto start = [&](auto... given) {
+            return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), given...,
+                                                           detail::Slot(error));
+        };
+        return detail::copied_to<std::vector<ConfigVersion>, gocore_etcd_config_history,
+                                 gocore_etcd_config_history_free, detail::copied_versions>(
+            std::forward<Handler>(handler), error, start);
+    }
+    /// Reads the document of a version, or of ConfigVersion::previous. Its revision is 0. NOT_FOUND for a version that
+    /// is unknown, was pruned, or is a deletion; MALFORMED for a damaged one.
+    ConfigDocument load_version(int64_t version, Timeout timeout, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            char *json = nullptr;
+            gocore_etcd_config_source_load_version(handle_.get(), version, timeout.for_request(), &json,
+                                                   detail::Slot(error));
+            const detail::Text held(json);
+            return ConfigDocument{std::string(detail::view(json)), 0};
+        });
+    }
+    /// As load_version, without blocking; see load_async.
+    template <typename Handler>
+    bool load_version_async(int64_t version, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return detail::loaded(std::forward<Handler>(handler), error, [&](auto... given) {
+            return gocore_etcd_config_source_load_version_async(handle_.get(), version, timeout.for_request(), given...,
+                                                                detail::Slot(error));
+        });
+    }
+    /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
+    /// change. The errors are those of load_version and save, and CONFLICT if somebody else saves during the call.
+    int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
+    {
+        int64_t revision = 0;
+        if (const auto plain = detail::plain(options, error))
+            gocore_etcd_config_source_rollback(handle_.get(), version, &*plain, options.timeout.for_request(),
+                                               &revision, detail::Slot(error));
+        return revision;
+    }
+    /// As rollback, without blocking; see save_async.
+    template <typename Handler>
+    bool rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler,
+                        Error &error) const noexcept
+    {
+        const auto plain = detail::plain(options, error);
+        return plain && detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+            return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*plain,
+                                                            options.timeout.for_request(), given...,
+                                                            detail::Slot(error));
+        });
+    }
+    /// Deletes all recorded versions and their copies. The configuration stays. False on an error.
+    bool forget_history(Timeout timeout, Error &error) const noexcept
+    {
+        return gocore_etcd_config_source_forget_history(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+               GOCORE_ETCD_STATUS_OK;
+    }
+    /// As forget_history, without blocking; see load_async. The handler is `handler(Error)`.
+    template <typename Handler>
+    bool forget_history_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return detail::completed(std::forward<Handler>(handler), error, [&](auto... given) {
+            return gocore_etcd_config_source_forget_history_async(handle_.get(), timeout.for_request(), given...,
+                                                                  detail::Slot(error));
+        });
     }
     /// Watches the document: `handler(std::optional<ConfigChange>, Error problem)` receives the current document first,
     /// and then the whole document after every change. `problem` converts to false if there is none; otherwise the last
@@ -199,6 +320,14 @@ public:
     // The same calls with default arguments.
     ConfigDocument load(Error &error) const noexcept { return load({}, error); }
     int64_t save(const std::string &json, Error &error) const noexcept { return save(json, {}, error); }
+    int64_t save_from(const ConfigSource &other, Error &error) const noexcept { return save_from(other, {}, error); }
+    std::vector<ConfigVersion> history(Error &error) const noexcept { return history({}, error); }
+    ConfigDocument load_version(int64_t version, Error &error) const noexcept
+    {
+        return load_version(version, {}, error);
+    }
+    int64_t rollback(int64_t version, Error &error) const noexcept { return rollback(version, {}, error); }
+    bool forget_history(Error &error) const noexcept { return forget_history({}, error); }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigSource file(const std::string &path, const std::string &name)
@@ -222,6 +351,61 @@ public:
     {
         detail::thrown([&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
     }
+    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options = {}) const
+    {
+        return detail::thrown([&](Error &error) { return save_from(other, options, error); });
+    }
+    template <typename Handler>
+    void save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return save_from_async(other, options, std::forward<Handler>(handler), error);
+        });
+    }
+    std::vector<ConfigVersion> history(Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return history(timeout, error); });
+    }
+    template <typename Handler>
+    void history_async(Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return history_async(timeout, std::forward<Handler>(handler), error);
+        });
+    }
+    ConfigDocument load_version(int64_t version, Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return load_version(version, timeout, error); });
+    }
+    template <typename Handler>
+    void load_version_async(int64_t version, Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return load_version_async(version, timeout, std::forward<Handler>(handler), error);
+        });
+    }
+    int64_t rollback(int64_t version, const ConfigSaveOptions &options = {}) const
+    {
+        return detail::thrown([&](Error &error) { return rollback(version, options, error); });
+    }
+    template <typename Handler>
+    void rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return rollback_async(version, options, std::forward<Handler>(handler), error);
+        });
+    }
+    void forget_history(Timeout timeout = {}) const
+    {
+        detail::thrown([&](Error &error) { return forget_history(timeout, error); });
+    }
+    template <typename Handler>
+    void forget_history_async(Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return forget_history_async(timeout, std::forward<Handler>(handler), error);
+        });
+    }
     template <typename Handler> Subscription watch(Handler &&handler) const
     {
         return detail::thrown([&](Error &error) { return watch(std::forward<Handler>(handler), error); });
@@ -241,6 +425,9 @@ public:
     {
         gocore_etcd_config_source_options given = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
         given.allow_nested_name = options.allow_nested_name ? 1 : 0;
+        given.history = options.history ? 1 : 0;
+        given.history_max_versions = options.history_max_versions;
+        given.history_max_bytes = options.history_max_bytes;
         const char *text = detail::config_name(name, error);
         if (text == nullptr)
             return {};

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ._bytes import Key, Value
     from ._calls.election import Observer
     from ._config import Pem, TlsConfig
-    from ._config_source import ConfigChange
+    from ._config_source import ConfigChange, ConfigVersion
     from ._discovery import Instances, Problem, ServiceEvent, ServiceEventType
     from ._election import AGAIN, Again, CandidacyState, Leader, Leading, Lost, Resigned, Waiting
     from ._errors import (
@@ -98,6 +98,7 @@ __all__ = [
     "Compare",
     "ConfigChange",
     "ConfigSource",
+    "ConfigVersion",
     "ConflictError",
     "Connected",
     "DeadlineExceededError",
@@ -172,7 +173,7 @@ _PLACES = {
     "_bytes": "Key Value",
     "_calls.election": "Observer",
     "_config": "Pem TlsConfig",
-    "_config_source": "ConfigChange",
+    "_config_source": "ConfigChange ConfigVersion",
     "_discovery": "Instances Problem ServiceEvent ServiceEventType",
     "_election": "AGAIN Again CandidacyState Leader Leading Lost Resigned Waiting",
     "_handlers": "Subscription",

@@ -1,8 +1,10 @@
-"""The changes of a configuration, for the blocking API and asyncio."""
+"""The changes and versions of a configuration, for the blocking API and asyncio."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any
 
 from ._native import Document
 
@@ -26,3 +28,35 @@ def read_change(change: tuple[Document | None, int, list[str]]) -> ConfigChange:
     """Convert the native change."""
     document, revision, changed = change
     return ConfigChange(document, revision, tuple(changed))
+
+
+@dataclass(frozen=True, slots=True)
+class ConfigVersion:
+    """One recorded version of a configuration."""
+
+    version: int
+    """Counts from 1."""
+    revision: int
+    """The revision of the save. For changes by others, that of their newest value."""
+    time: datetime
+    """When it was recorded, in UTC, by the clock of the recording host."""
+    user: str
+    """The etcd user, or the login name if there was none. Empty for changes by others."""
+    host: str
+    """The host name. Empty for changes by others."""
+    action: str
+    """What was done, for people, such as ``save`` or ``rollback to version 3``; ``damaged`` if the entry is."""
+    message: str
+    """The message of the save; may be empty."""
+    by_others: bool
+    """Whether programs without a history wrote this state, with one or several changes."""
+    size: int
+    """The size of the copy in bytes; 0 for a deletion."""
+
+
+def read_versions(versions: list[tuple[Any, ...]]) -> list[ConfigVersion]:
+    """Convert the native versions."""
+    return [
+        ConfigVersion(version, revision, datetime.fromtimestamp(time, UTC), *rest)
+        for version, revision, time, *rest in versions
+    ]

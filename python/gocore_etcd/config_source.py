@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, overload
 
 from ._call import run_sync
 from ._calls.client import ClientBase
-from ._calls.config_source import SourceBase, in_etcd, in_file
+from ._calls.config_source import SourceBase, history_limits, in_etcd, in_file
 from ._time import DEFAULT, Timeout
 from .watch import Watch, deliver
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     import os
     from collections.abc import Callable
 
-    from ._config_source import ConfigChange
+    from ._config_source import ConfigChange, ConfigVersion
     from ._handlers import Subscription
     from ._native import Document
     from ._plain import Settings
@@ -37,13 +37,21 @@ class DocumentSource(SourceBase):
         """
         return run_sync(self._load(timeout))
 
-    def save(self, document: Document | Settings, if_revision: int | None = None, *, timeout: Timeout = DEFAULT) -> int:
+    def save(
+        self,
+        document: Document | Settings,
+        if_revision: int | None = None,
+        *,
+        message: str = "",
+        timeout: Timeout = DEFAULT,
+    ) -> int:
         """Replace the whole document and return its new revision. Readers never see a part of it, or nothing.
 
         Args:
             document: a Document, a dict, a dataclass or a pydantic model.
             if_revision: save only if the document still has this revision, which is that of ``document.revision`` or of
                 the last save. 0: save only if nothing is stored.
+            message: what a source with ``history`` records with the version, at most 1,024 bytes. Others refuse it.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
@@ -53,7 +61,7 @@ class DocumentSource(SourceBase):
             DeadlineExceededError: etcd is unavailable. ``maybe_applied`` says whether the document may still be saved.
 
         """
-        return run_sync(self._save(document, if_revision, timeout))
+        return run_sync(self._save(document, if_revision, message, timeout))
 
     @overload
     def watch(self, handler: None = None) -> Watch[ConfigChange]: ...
@@ -86,6 +94,67 @@ class ConfigSource(DocumentSource):
     Each value has a key of its own, in the layout of the Go package, so each can read what the other has saved.
     """
 
+    def history(self, *, timeout: Timeout = DEFAULT) -> list[ConfigVersion]:
+        """List the recorded versions, the oldest first.
+
+        >>> source = client.config_source("prices", history=True)
+        >>> revision = source.save({"apple": 3})
+        >>> revision = source.save({"apple": 30}, message="new prices")
+        >>> [(each.version, each.message) for each in source.history()]
+        [(1, ''), (2, 'new prices')]
+        >>> revision = source.rollback(1)
+        >>> source.load()["apple"]
+        3
+        """
+        return run_sync(self._history(timeout))
+
+    def load_version(self, version: int | None, *, timeout: Timeout = DEFAULT) -> Document:
+        """Read the document of a version.
+
+        With None, read the one before the last change. Its revision is 0.
+
+        Raises:
+            NotFoundError: the version is unknown, was pruned, or is a deletion.
+            MalformedError: it is damaged, or has a value that cannot be read.
+
+        """
+        return run_sync(self._load_version(version, timeout))
+
+    def rollback(
+        self,
+        version: int | None = None,
+        *,
+        if_revision: int | None = None,
+        message: str = "",
+        timeout: Timeout = DEFAULT,
+    ) -> int:
+        """Save exactly the bytes of a version again.
+
+        It is a save like any other: watchers see one change, and a source with ``history`` records a new version.
+        Returns the new revision.
+
+        Args:
+            version: the version. None undoes the last change, also if that was not recorded.
+            if_revision: as for :meth:`save`.
+            message: as for :meth:`save`.
+            timeout: seconds; by default the client's ``request_timeout`` for each request.
+
+        Raises:
+            NotFoundError: the version is unknown, was pruned, or is a deletion.
+            MalformedError: it is damaged.
+            ConflictError: somebody else has saved during the call, or since ``if_revision``. Nothing has changed.
+            DeadlineExceededError: etcd is unavailable. ``maybe_applied`` says whether the version may still be saved.
+
+        """
+        return run_sync(self._rollback(version, if_revision, message, timeout))
+
+    def forget_history(self, *, timeout: Timeout = DEFAULT) -> None:
+        """Delete all recorded versions and their copies.
+
+        The configuration stays, and the next version is 1 again. etcd keeps deleted values until its next compaction.
+        """
+        run_sync(self._forget_history(timeout))
+
 
 class FileSource(DocumentSource):
     """A document in the YAML file ``{path}/{name}.yaml``. It needs no client.
@@ -116,15 +185,31 @@ class FileSource(DocumentSource):
 class WithConfigSources(ClientBase):
     """The method of a client that creates configuration sources."""
 
-    def config_source(self, name: str, *, allow_nested_name: bool = False, timeout: Timeout = DEFAULT) -> ConfigSource:
+    def config_source(
+        self,
+        name: str,
+        *,
+        allow_nested_name: bool = False,
+        history: bool = False,
+        history_max_versions: int | None = None,
+        history_max_bytes: int | None = None,
+        timeout: Timeout = DEFAULT,
+    ) -> ConfigSource:
         """Return the configuration ``name``, which is stored below ``{prefix}/config/{name}``. Sends nothing.
 
         Args:
             name: the name; ``""`` means ``config``.
             allow_nested_name: accept a ``/`` inside the name. The keys of such a configuration also belong to the
                 configuration that the part before the ``/`` names, and saving that one deletes them.
+            history: whether each save that changes something records a version, for :meth:`ConfigSource.history` and
+                :meth:`ConfigSource.rollback`. Its copy keeps old secrets until it is pruned or forgotten. A user who
+                may not write the history saves without it, and a warning names the missing permission.
+            history_max_versions: how many versions are kept, from 2 to 1,000. By default the limit that the newest
+                version was recorded with, or else 100.
+            history_max_bytes: the same for the size of all copies; 8 MiB. The newest two versions always stay.
             timeout: the limit for each call that sets none, in seconds; by default the client's ``request_timeout``. A
                 :class:`config.Manager` also waits that long for the source.
 
         """
-        return ConfigSource(in_etcd(self, name, allow_nested_name, timeout), self)
+        limits = history_limits(history, history_max_versions, history_max_bytes)
+        return ConfigSource(in_etcd(self, name, allow_nested_name, limits, timeout), self)

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::SystemTime;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime};
+use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed};
+use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
 use gocore_etcd_core::{
-    ConfigChange, ConfigSourceOptions, Document as CoreDocument, EtcdSource, FileSource, Result, Source,
+    ConfigChange, ConfigSourceOptions, Document as CoreDocument, ErrorKind, EtcdSource, FileSource, Result, Source,
 };
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -39,6 +41,13 @@ impl Place {
         }
     }
 
+    fn in_etcd(self, op: &'static str) -> Result<EtcdSource> {
+        match self {
+            Self::Etcd(source) => Ok(source),
+            Self::File(_) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+        }
+    }
+
     /// Applies `limit` to each request of the source. Returns the limit that remains for the operation as a whole.
     /// There is none for etcd, where the request itself times out, because it knows whether it may have been applied.
     fn within(&self, limit: Limit) -> (Self, Limit) {
@@ -56,6 +65,54 @@ impl ConfigSource {
     #[getter]
     fn place(&self) -> &str {
         self.0.peek().place.source().name()
+    }
+
+    /// Starts listing the recorded versions; the answer is a list of tuples with the fields of `ConfigVersion`.
+    fn history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        let op = "config.history";
+        let list = |place: Place| async move { place.in_etcd(op)?.history().await };
+        let fields =
+            |ConfigVersion { version, revision, time, user, host, action, message, by_others, size, .. }| {
+                let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+                (version, revision, time, user, host, action, message, by_others, size)
+            };
+        let convert =
+            move |py: Python<'_>, all: Vec<_>| all.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py);
+        enter(py, op, || self.begin(Call::read(op, limit), list, convert))
+    }
+
+    /// Starts reading the document of a version, or the one before the last change; the answer is a `Document`.
+    fn load_version(&self, py: Python<'_>, limit: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
+        let op = "config.load_version";
+        let load = |place: Place| async move { place.in_etcd(op)?.load_version(version).await };
+        enter(py, op, || self.begin(Call::read(op, limit), load, document))
+    }
+
+    /// Starts saving a version again, or undoing the last change; the answer is the new revision.
+    fn rollback(
+        &self,
+        py: Python<'_>,
+        limit: Option<i64>,
+        version: Option<i64>,
+        if_revision: Option<i64>,
+        message: String,
+    ) -> PyResult<Operation> {
+        let op = "config.rollback";
+        let save = |place: Place| async move {
+            let source = place.in_etcd(op)?.with_message(&message);
+            match if_revision {
+                Some(revision) => source.rollback_if(version, revision).await,
+                None => source.rollback(version).await,
+            }
+        };
+        enter(py, op, || self.begin(Call::write(op, limit), save, |py, revision| revision.into_py_any(py)))
+    }
+
+    /// Starts deleting all recorded versions; the answer is None.
+    fn forget_history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        let op = "config.forget_history";
+        let forget = |place: Place| async move { place.in_etcd(op)?.forget_history().await };
+        enter(py, op, || self.begin(Call::write(op, limit), forget, |py, ()| Ok(py.None())))
     }
 }
 
@@ -89,18 +146,25 @@ impl ConfigSource {
 }
 
 /// The configuration `name` in etcd. `limit` applies to each of its calls that has no limit of its own. Sends nothing.
+/// `history` has the limits for versions and bytes, if saves are recorded.
 #[pyfunction]
 pub(crate) fn config_source(
     py: Python<'_>,
     client: &Client,
     name: &str,
     allow_nested_name: bool,
+    history: Option<(Option<usize>, Option<u64>)>,
     limit: Option<i64>,
 ) -> PyResult<ConfigSource> {
     let op = "config.source";
     enter(py, op, || {
         let connection = client.connection(op)?;
-        let source = connection.client.config_source_with(name, ConfigSourceOptions { allow_nested_name })?;
+        let mut source = connection.client.config_source_with(name, ConfigSourceOptions { allow_nested_name })?;
+        if let Some((versions, bytes)) = history {
+            let options = HistoryOptions::default();
+            let options = versions.map_or(options, |max| options.max_versions(max));
+            source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
+        }
         let (place, _) = Place::Etcd(source).within(limit_of(limit));
         Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: connection.runtime.clone() })))
     })
@@ -133,11 +197,13 @@ pub(crate) fn config_save(
     limit: Option<i64>,
     document: &Document,
     if_revision: Option<i64>,
+    message: String,
 ) -> PyResult<Operation> {
     let op = "config.save";
     let call = Call::write(op, limit);
     let document = document.0.clone();
     let save = |place: Place| async move {
+        let place = if message.is_empty() { place } else { Place::Etcd(place.in_etcd(op)?.with_message(&message)) };
         match if_revision {
             Some(revision) => place.source().save_if(&document, revision).await,
             None => place.source().save(&document).await,

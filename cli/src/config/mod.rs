@@ -2,6 +2,7 @@
 
 mod edit;
 mod file;
+mod history;
 mod list;
 mod value;
 
@@ -12,6 +13,7 @@ use gocore_etcd_core::config::engine::{Editor, Nested, Replaced, Written};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
+use self::history::Recording;
 use crate::failure::{self, Failure, Outcome, say};
 use crate::output::{Output, json_text, text};
 
@@ -52,6 +54,8 @@ enum Command {
         /// Store the value as text, also if it looks like a number, a boolean or a list
         #[arg(long)]
         text: bool,
+        #[command(flatten)]
+        recording: Recording,
     },
     /// Remove one value
     #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
@@ -60,6 +64,8 @@ enum Command {
         name: String,
         /// The path of the value
         path: String,
+        #[command(flatten)]
+        recording: Recording,
     },
     /// Delete a configuration
     #[command(after_help = "Example: gocore-etcd config delete billing")]
@@ -72,20 +78,28 @@ enum Command {
         /// Keep nested configurations
         #[arg(long)]
         keep_nested: bool,
+        #[command(flatten)]
+        recording: Recording,
     },
     /// Edit a configuration with $VISUAL or $EDITOR, and save it if nobody else did meanwhile. Comments are not kept.
     #[command(after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
     Edit {
         /// The name of the configuration
         name: String,
+        #[command(flatten)]
+        recording: Recording,
     },
-    /// Show what `import` would change; exit code 1 if there is a difference
+    /// Show what `import` or `rollback` would change; exit code 1 if there is a difference
     #[command(after_help = "Example: gocore-etcd config diff billing billing.yaml")]
     Diff {
         /// The name of the configuration
         name: String,
         /// A YAML file, or - for standard input
-        file: String,
+        #[arg(required_unless_present = "version")]
+        file: Option<String>,
+        /// Compare with a version from the history instead of a file
+        #[arg(long, conflicts_with = "file")]
+        version: Option<i64>,
     },
     /// Write a configuration to a YAML file that only its owner can read
     #[command(after_help = "Example: gocore-etcd config export billing billing.yaml")]
@@ -102,6 +116,36 @@ enum Command {
         name: String,
         /// The file, or - for standard input
         file: String,
+        /// Print the difference, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        recording: Recording,
+    },
+    /// List the recorded versions, without their values
+    #[command(after_help = "Example: gocore-etcd config history billing")]
+    History {
+        /// The name of the configuration
+        name: String,
+    },
+    /// Undo the last change, or save a recorded version again
+    #[command(after_help = "Example: gocore-etcd config rollback billing 3 -m 'the new limits were too low'")]
+    Rollback {
+        /// The name of the configuration
+        name: String,
+        /// The version; without it, the state before the last change, also if that was not recorded
+        version: Option<i64>,
+        /// Print the difference, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        recording: Recording,
+    },
+    /// Delete all recorded versions, for example because they contain an old password
+    #[command(after_help = "Example: gocore-etcd config forget billing")]
+    Forget {
+        /// The name of the configuration
+        name: String,
     },
     /// Print the values, and each change, until Ctrl-C
     #[command(after_help = "Example: gocore-etcd config watch billing")]
@@ -117,23 +161,47 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     match arguments.command {
         Command::List => list::run(client, output).await?,
         Command::Get { name, path } => get(&open(&name)?, &name, path, output).await?,
-        Command::Set { name, path, value, text } => set(&open(&name)?, &name, &path, &value, text).await?,
-        Command::Unset { name, path } => Editor(&open(&name)?).unset(&path).await?,
-        Command::Delete { name, recursive, keep_nested } => {
+        Command::Set { name, path, value, text, recording } => {
+            recording.run(open(&name)?, &name, async |source| set(source, &name, &path, &value, text).await).await?;
+        }
+        Command::Unset { name, path, recording } => {
+            recording.run(open(&name)?, &name, async |source| Ok(Editor(source).unset(&path).await?)).await?;
+        }
+        Command::Delete { name, recursive, keep_nested, recording } => {
             let nested = match (recursive, keep_nested) {
                 (true, _) => Nested::Delete,
                 (_, true) => Nested::Keep,
                 _ => Nested::Refuse,
             };
-            delete(&open(&name)?, &name, nested).await?;
+            let recorded =
+                recording.run(open(&name)?, &name, async |source| delete(source, &name, nested).await).await?;
+            history::after_deletion(&open(&name)?, &name, recorded).await;
         }
-        Command::Edit { name } => edit::run(&open(&name)?, &name).await?,
-        Command::Diff { name, file } => return diff(&open(&name)?, &name, &file).await,
+        Command::Edit { name, recording } => {
+            recording.run(open(&name)?, &name, async |source| edit::run(source, &name).await).await?;
+        }
+        Command::Diff { name, file, version } => {
+            let differs = match file {
+                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, &file).await?,
+                None => diff_version(&open(&name)?, &name, version).await?,
+            };
+            return Ok(ExitCode::from(u8::from(differs)));
+        }
         Command::Export { name, file } => file::write(&load(&open(&name)?).await?, &file)?,
-        Command::Import { name, file } => {
-            let revision = open(&name)?.save(&file::read(&file)?).await?;
-            say(&format!("{name} was saved at revision {revision}"));
+        Command::Import { name, file, dry_run: true, .. } => {
+            diff(&open(&name)?, &name, &file::read(&file)?, &file).await?;
         }
+        Command::Import { name, file, recording, .. } => {
+            recording.run(open(&name)?, &name, async |source| import(source, &name, &file).await).await?;
+        }
+        Command::History { name } => history::list(&open(&name)?, output).await?,
+        Command::Rollback { name, version, dry_run: true, .. } => {
+            diff_version(&open(&name)?, &name, version).await?;
+        }
+        Command::Rollback { name, version, recording, .. } => {
+            recording.run(open(&name)?, &name, async |source| history::rollback(source, &name, version).await).await?;
+        }
+        Command::Forget { name } => history::forget(&open(&name)?, &name).await?,
         Command::Watch { name } => watch(&open(&name)?, output).await?,
     }
     Ok(ExitCode::SUCCESS)
@@ -190,14 +258,27 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
     Ok(())
 }
 
-async fn diff(source: &EtcdSource, name: &str, file: &str) -> Outcome<ExitCode> {
-    let new = file::read(file)?.to_yaml();
+async fn import(source: &EtcdSource, name: &str, file: &str) -> Outcome<()> {
+    let revision = source.save(&file::read(file)?).await?;
+    say(&format!("{name} was saved at revision {revision}"));
+    Ok(())
+}
+
+/// Prints what saving `new` would change. Returns whether there is a difference.
+async fn diff(source: &EtcdSource, name: &str, new: &Document, label: &str) -> Outcome<bool> {
     let stored = warned(Editor(source).load_readable().await?);
-    let (old, has_warnings) = (stored.to_yaml(), !stored.warnings().is_empty());
-    let diff = similar::TextDiff::from_lines(&old, &new);
-    text(&diff.unified_diff().header(&format!("{name} in etcd"), file).to_string())?;
-    // `import` would also remove the tags and malformed values that the warnings name.
-    Ok(ExitCode::from(u8::from(old != new || has_warnings)))
+    let (old_text, new_text) = (stored.to_yaml(), new.to_yaml());
+    let diff = similar::TextDiff::from_lines(&old_text, &new_text);
+    text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
+    // The lines do not show the tags and malformed values that the warnings name.
+    Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
+}
+
+async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<bool> {
+    let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
+    let document = Editor(source).load_readable_version(version).await?;
+    document.warnings().iter().for_each(|warning| say(&format!("warning: {label}: {warning}")));
+    diff(source, name, &document, &label).await
 }
 
 async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {

@@ -1,5 +1,7 @@
 //! `gocore-etcd config`
 
+mod history;
+
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;

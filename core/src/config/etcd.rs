@@ -5,6 +5,7 @@
 //!
 //! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction of a save, and `tracker.rs` decides
 //! what a watch reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache.
+//! `history.rs` records versions, and `edits.rs` changes single values for the command line.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
+use self::history::Recorder;
 use self::known::Known;
 use self::leaves::Stored;
 use super::document::Document;
@@ -27,6 +29,7 @@ use crate::time::{BootTime, Deadline};
 
 mod config_watch;
 mod edits;
+mod history;
 mod known;
 mod leaves;
 mod name;
@@ -36,6 +39,7 @@ mod tracker;
 
 pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, Nested, Replaced};
+pub use self::history::{ConfigVersion, HistoryOptions, Recorded};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;
@@ -58,6 +62,7 @@ pub struct EtcdSource {
     prefix: Arc<str>,
     timeout: Option<Duration>,
     known: Arc<Known>,
+    recorder: Recorder,
 }
 
 impl Client {
@@ -100,7 +105,8 @@ impl Client {
         let prefix = self.keyspace().config(name);
         let prefix: Arc<str> = prefix.into();
         let known = Known::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
-        Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known })
+        let recorder = Recorder::new(self.keyspace(), name);
+        Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known, recorder })
     }
 }
 
@@ -130,7 +136,7 @@ impl EtcdSource {
     pub async fn load(&self) -> Result<Document> {
         const OP: &str = "config.load";
         let kv = self.kv(OP);
-        let (requested_at, reading) = (BootTime::now(), read(&kv, &self.prefix, 0));
+        let (requested_at, reading) = (BootTime::now(), self.read_current(&kv));
         let answer = match self.known.get() {
             Some(_) => reading.await.map(Answer::Current),
             None => {

@@ -47,7 +47,7 @@ mod written;
 mod yaml;
 
 pub use document::Document;
-pub use etcd::{ConfigSourceOptions, ConfigWatch, EtcdSource};
+pub use etcd::{ConfigSourceOptions, ConfigVersion, ConfigWatch, EtcdSource, HistoryOptions};
 pub use file::FileSource;
 pub use manager::{Manager, changed};
 pub use source::{ConfigChange, Source, SourceWatch};
@@ -57,7 +57,7 @@ pub use value::{Map, Value};
 #[doc(hidden)]
 pub mod engine {
     pub use super::edit::Edit;
-    pub use super::etcd::{Editor, Nested, Replaced};
+    pub use super::etcd::{Editor, Nested, Recorded, Replaced};
     pub use super::manager::{Candidate, Change, Changes, Engine, Given, SavedDefaults, Setup, Watch};
     pub use super::written::{Variant, Written, WrittenMap};
     pub use crate::watch::Staleness;

@@ -73,6 +73,11 @@ impl Transport {
         self.endpoints().iter().map(|endpoint| endpoint.status(in_use)).collect()
     }
 
+    /// The name of the etcd user, if the client has one.
+    pub(crate) fn username(&self) -> Option<String> {
+        self.0.router.shared.tokens.username()
+    }
+
     /// The time until the present cluster is replaced.
     pub(crate) fn cluster_epoch(&self) -> ClusterEpoch {
         self.0.router.shared.cluster.epoch()

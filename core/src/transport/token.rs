@@ -89,6 +89,10 @@ impl Tokens {
         self.credentials.is_some()
     }
 
+    pub(super) fn username(&self) -> Option<String> {
+        self.credentials.as_ref().map(|credentials| locked(credentials).name.clone())
+    }
+
     /// Sets the password for the next renewal. Returns false if there is no user.
     pub(super) fn set_password(&self, password: Password) -> bool {
         self.credentials.as_ref().map(|credentials| locked(credentials).password = password).is_some()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, overload
 
 from gocore_etcd._calls.client import ClientBase
-from gocore_etcd._calls.config_source import SourceBase, in_etcd, in_file
+from gocore_etcd._calls.config_source import SourceBase, history_limits, in_etcd, in_file
 from gocore_etcd._time import DEFAULT, Timeout
 
 from ._call import run_async
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     import os
     from collections.abc import Callable
 
-    from gocore_etcd._config_source import ConfigChange
+    from gocore_etcd._config_source import ConfigChange, ConfigVersion
     from gocore_etcd._handlers import Subscription
     from gocore_etcd._native import Document
     from gocore_etcd._plain import Settings
@@ -29,13 +29,18 @@ class DocumentSource(SourceBase):
         return await run_async(self._load(timeout))
 
     async def save(
-        self, document: Document | Settings, if_revision: int | None = None, *, timeout: Timeout = DEFAULT
+        self,
+        document: Document | Settings,
+        if_revision: int | None = None,
+        *,
+        message: str = "",
+        timeout: Timeout = DEFAULT,
     ) -> int:
         """Replace the whole document and return its new revision, as :meth:`gocore_etcd.ConfigSource.save`.
 
         If cancelled, the document may or may not be saved, but never only a part of it.
         """
-        return await run_async(self._save(document, if_revision, timeout))
+        return await run_async(self._save(document, if_revision, message, timeout))
 
     @overload
     def watch(self, handler: None = None) -> Watch[ConfigChange]: ...
@@ -64,6 +69,29 @@ class ConfigSource(DocumentSource):
     8080
     """
 
+    async def history(self, *, timeout: Timeout = DEFAULT) -> list[ConfigVersion]:
+        """List the recorded versions, the oldest first, as :meth:`gocore_etcd.ConfigSource.history`."""
+        return await run_async(self._history(timeout))
+
+    async def load_version(self, version: int | None, *, timeout: Timeout = DEFAULT) -> Document:
+        """Read the document of a version, as :meth:`gocore_etcd.ConfigSource.load_version`."""
+        return await run_async(self._load_version(version, timeout))
+
+    async def rollback(
+        self,
+        version: int | None = None,
+        *,
+        if_revision: int | None = None,
+        message: str = "",
+        timeout: Timeout = DEFAULT,
+    ) -> int:
+        """Save exactly the bytes of a version again, as :meth:`gocore_etcd.ConfigSource.rollback`."""
+        return await run_async(self._rollback(version, if_revision, message, timeout))
+
+    async def forget_history(self, *, timeout: Timeout = DEFAULT) -> None:
+        """Delete all recorded versions and their copies, as :meth:`gocore_etcd.ConfigSource.forget_history`."""
+        await run_async(self._forget_history(timeout))
+
 
 class FileSource(DocumentSource):
     """A document in a YAML file, as :class:`gocore_etcd.FileSource`. It is not bound to an event loop."""
@@ -75,6 +103,16 @@ class FileSource(DocumentSource):
 class WithConfigSources(ClientBase):
     """The method of a client that creates configuration sources."""
 
-    def config_source(self, name: str, *, allow_nested_name: bool = False, timeout: Timeout = DEFAULT) -> ConfigSource:
+    def config_source(
+        self,
+        name: str,
+        *,
+        allow_nested_name: bool = False,
+        history: bool = False,
+        history_max_versions: int | None = None,
+        history_max_bytes: int | None = None,
+        timeout: Timeout = DEFAULT,
+    ) -> ConfigSource:
         """Return the configuration ``name``, as :meth:`gocore_etcd.Client.config_source`. Not a coroutine."""
-        return ConfigSource(in_etcd(self, name, allow_nested_name, timeout), self)
+        limits = history_limits(history, history_max_versions, history_max_bytes)
+        return ConfigSource(in_etcd(self, name, allow_nested_name, limits, timeout), self)

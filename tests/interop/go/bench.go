@@ -81,7 +81,7 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 		b.watch(ctx)
 	case "events":
 		return times(1, func() { b.events.wait(count) })
-	case "save_10", "save_100", "save_one":
+	case "save_10", "save_100", "save_one", "save_recorded":
 		return b.save(ctx, operation, count)
 	case "load_10", "load_100":
 		source := client.ConfigSource(strings.Replace(operation, "load", "save", 1))

@@ -118,6 +118,7 @@ pub(crate) fn handling_memory() -> Vec<&'static str> {
             "registry.cpp",
             "discovery.cpp",
             "config_source.cpp",
+            "config_history.cpp",
             "config_manager.cpp",
             "no_exceptions.cpp",
         ]);
@@ -169,6 +170,11 @@ async fn services_are_found_followed_and_viewed_in_cplusplus() {
 #[tokio::test]
 async fn configurations_of_cplusplus_are_loaded_saved_under_conditions_and_told() {
     holds_in_cplusplus("config_source.cpp").await;
+}
+
+#[tokio::test]
+async fn a_cplusplus_program_records_versions_and_rolls_back() {
+    holds_in_cplusplus("config_history.cpp").await;
 }
 
 #[tokio::test]

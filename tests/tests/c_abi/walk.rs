@@ -87,6 +87,7 @@ impl Walk {
             ("int64_t", "ttl_ms") => "60000".to_owned(),
             // The id of a lease that does not exist.
             ("int64_t", "id") => "77".to_owned(),
+            ("int64_t", "version") => "1".to_owned(),
             ("size_t", name) if name.ends_with("_len") => match self.before(function, name).of.as_str() {
                 "const void *" => "7".to_owned(),
                 _ => "2".to_owned(),
@@ -335,7 +336,8 @@ fn program() -> (String, usize) {
     let mut calls = String::new();
     for function in walk.header.functions.iter().filter(|function| !function.parameters.is_empty()) {
         let handles = function.parameters.iter().filter_map(Item::points_to);
-        let handles: Vec<_> = handles.filter(|of| walk.header.fields(of).is_empty()).collect();
+        let mut handles: Vec<_> = handles.filter(|of| walk.header.fields(of).is_empty()).collect();
+        handles.dedup();
         // A handle that is only borrowed inside a callback.
         let is_borrowed = handles.iter().any(|of| !walk.header.has(&format!("{of}_free")));
         if is_borrowed || function.name.ends_with("_free") {

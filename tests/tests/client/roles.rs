@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use etcd_client::{Permission, RoleRevokePermissionOptions};
+use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually};
 
@@ -79,6 +80,12 @@ async fn task(role: &str, client: &Client) -> Result<()> {
             let document = Document::from_serialize(&BTreeMap::from([("port", 8080)]))?;
             client.config_source("api")?.save(&document).await.map(drop)
         }
+        "billing-operators" => {
+            let source = client.config_source("api")?.with_history(HistoryOptions::default())?;
+            source.forget_history().await?;
+            source.save(&Document::from_yaml("port: 1")?).await?;
+            source.rollback(1).await.map(drop)
+        }
         other => panic!("{other}: what is it for?"),
     }
 }
@@ -90,7 +97,7 @@ async fn each_role_of_the_page_on_deployment_suffices_and_has_nothing_to_spare()
     let mut auth = operator.auth_client();
     operator.kv_client().put("/apps/billing/config/api/port", "8080", None).await.expect("a configuration");
     let roles = roles();
-    assert_eq!(roles.len(), 7);
+    assert_eq!(roles.len(), 8);
     for (role, rights) in roles {
         auth.role_add(role.as_str()).await.expect("added");
         for right in &rights {
@@ -101,6 +108,11 @@ async fn each_role_of_the_page_on_deployment_suffices_and_has_nothing_to_spare()
         let config = ClientConfig::new([server.endpoint()]).prefix(PREFIX).user(&role, "secret");
         let client = connected(config.clone()).await;
         task(&role, &client).await.unwrap_or_else(|error| panic!("{role}: {error}"));
+        if role != "billing-operators" {
+            let refused =
+                client.config_source("api").expect("source").history().await.expect_err("old values are secret");
+            assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role}");
+        }
         client.close().await.unwrap_or_else(|error| panic!("{role}: {error}"));
         for right in &rights {
             let read_only = (right.kind == "readwrite").then(|| Permission::read(right.key.as_str()).with_prefix());

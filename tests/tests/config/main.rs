@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod faults;
+mod history;
 mod limits;
 mod routes;
 mod saving;

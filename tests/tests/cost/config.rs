@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Range;
-use gocore_etcd_core::config::{Document, Map, Value};
+use gocore_etcd_core::config::{Document, HistoryOptions, Map, Value};
 use gocore_etcd_tests::{Server, eventually};
 
 use crate::{least, warm};
@@ -109,4 +109,31 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
         assert_eq!(watch.next().await.expect("a change").document, None);
     });
     assert_eq!(bill.await, (3, 2), "the save, the delete, and a look whether nothing is stored");
+}
+
+#[tokio::test]
+async fn a_recording_save_is_one_request_when_the_source_knows_what_is_stored() {
+    let server = Server::plain().await;
+    let client = warm(&server).await;
+    let options = HistoryOptions::default().max_versions(20);
+    let open = || client.config_source("app").expect("source").with_history(options).expect("history");
+    let (source, mut values) = (open(), 1..);
+    let mut document = || leaves(100, values.next().expect("endless"));
+    for _ in 0..20 {
+        source.save(&document()).await.expect("save");
+    }
+    let bill = least(&server, async || _ = source.save(&document()).await.expect("save"));
+    assert_eq!(bill.await, (1, 1), "also if it prunes");
+    let bill = least(&server, async || _ = open().save(&document()).await.expect("save"));
+    assert_eq!(bill.await, (3, 1), "a new source reads the document and the entries first");
+    let bill = least(&server, async || {
+        let revision = source.load().await.expect("load").revision();
+        source.save_if(&document(), revision).await.expect("save");
+    });
+    assert_eq!(bill.await, (3, 1), "so does a load");
+    let version = source.history().await.expect("history").last().expect("a version").version;
+    assert_eq!(least(&server, async || drop(source.history().await.expect("history"))).await, (1, 0));
+    assert_eq!(least(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));
+    assert_eq!(least(&server, async || _ = source.rollback(version).await.expect("rollback")).await, (4, 1));
+    assert_eq!(least(&server, async || source.forget_history().await.expect("forget")).await, (1, 1));
 }

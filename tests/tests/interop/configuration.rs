@@ -3,7 +3,8 @@
 use std::fs;
 
 use futures_util::FutureExt;
-use gocore_etcd_core::config::{Document, Map};
+use gocore_etcd_core::config::{Document, HistoryOptions, Map};
+use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
@@ -14,6 +15,7 @@ const SCENARIOS: &[Scenario] = &[
     ("more than 128 values", |pair| many_values(pair).boxed_local()),
     ("a watch", |pair| watched(pair).boxed_local()),
     ("settings from a file and from etcd", |pair| followed(pair).boxed_local()),
+    ("a rollback", |pair| rolled_back(pair).boxed_local()),
 ];
 
 /// Values that other YAML readers might take for another type, or write differently.
@@ -149,4 +151,23 @@ async fn followed(pair: Pair) {
         // An empty map in etcd hides the values that the file has in this map.
         assert_eq!(configured.body["labels"], json!({}), "a defect of the Go package has gone");
     }
+}
+
+/// What one program has saved is recorded by a wrong save, and another program follows the rollback as one change.
+async fn rolled_back(pair: Pair) {
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");
+    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+    save(&mut first, r#"{"port": 81}"#).await;
+    answer(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
+    changed(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
+    settled(&mut second).await;
+    let client =
+        Client::connect(ClientConfig::new([pair.server.endpoint()]).prefix(&pair.prefix)).await.expect("connect");
+    let source =
+        client.config_source("app").and_then(|source| source.with_history(HistoryOptions::default())).expect("source");
+    source.save(&Document::from_yaml("{greeting: wrong, port: 1}").expect("YAML")).await.expect("save");
+    changed(&mut second, "greeting file, port 81", "greeting wrong, port 1").await;
+    source.rollback(None).await.expect("rollback");
+    changed(&mut second, "greeting wrong, port 1", "greeting file, port 81").await;
 }

@@ -1,21 +1,13 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
 
-use std::time::Duration;
-
 use super::leaves::{Leaves, Stored, malformed, path_of};
-use super::plan::{self, SavePlan};
-use super::{EtcdSource, read};
+use super::plan;
+use super::{EtcdSource, Recorded, read};
 use crate::config::document::Document;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
 use crate::config::written::{Written, WrittenMap};
 use crate::error::{Error, ErrorKind, Result, printable};
-use crate::time::Backoff;
-
-/// How often a change is tried. Each attempt that fails means that somebody else has succeeded.
-const MAX_ATTEMPTS: usize = 200;
-const MIN_PAUSE: Duration = Duration::from_millis(2);
-const MAX_PAUSE: Duration = Duration::from_millis(250);
 
 /// What [`Editor::set`] has found.
 #[derive(Debug)]
@@ -51,6 +43,21 @@ impl Editor<'_> {
         Ok(stored.readable(&self.0.prefix))
     }
 
+    /// As [`EtcdSource::load_version`], but leaves out values as [`Editor::load_readable`] does.
+    pub async fn load_readable_version(&self, version: Option<i64>) -> Result<Document> {
+        Ok(self.0.stored_version("config.load_version", version).await?.readable(&self.0.prefix))
+    }
+
+    /// As [`EtcdSource::rollback`]. Also returns to what, such as `version 3`.
+    pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String)> {
+        self.0.roll_back(version, None).await
+    }
+
+    /// What the last save has recorded.
+    pub fn recorded(&self) -> Recorded {
+        self.0.recorder.last()
+    }
+
     /// Sets one value in the newest document. All others stay as they are stored.
     ///
     /// # Errors
@@ -69,7 +76,7 @@ impl Editor<'_> {
             let missing = if stored.leaves.is_empty() { Replaced::NoConfiguration } else { Replaced::NoValue };
             Ok((leaves, before.map_or(missing, Replaced::Value)))
         };
-        self.modify(OP, change).await.map(|(_, replaced)| replaced)
+        self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await.map(|(_, replaced)| replaced)
     }
 
     /// Removes one value from the newest document. All others stay as they are stored.
@@ -85,7 +92,7 @@ impl Editor<'_> {
             }
             Ok((leaves, ()))
         };
-        self.modify(OP, change).await.map(drop)
+        self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(drop)
     }
 
     /// Deletes the configuration in one revision, and returns that.
@@ -107,7 +114,7 @@ impl Editor<'_> {
             }
             Ok((kept, ()))
         };
-        self.modify(OP, change).await.map(|(revision, ())| revision)
+        self.0.modify(&self.0.kv(OP), "delete", change).await.map(|(revision, ())| revision)
     }
 
     /// The leaves after a change at `path`. Values that are not valid YAML stay, except those at or below the path.
@@ -139,20 +146,6 @@ impl Editor<'_> {
         let mut leaves = plan::leaves(&Document::from_written(root).leaves(op)?, &stored.leaves);
         leaves.extend(unreadable);
         Ok((leaves, result))
-    }
-
-    /// Reads what is stored, and stores what `change` makes of it. Starts again if somebody else has saved in between.
-    async fn modify<T>(&self, op: &'static str, change: impl Fn(&Stored) -> Result<(Leaves, T)>) -> Result<(i64, T)> {
-        let (kv, mut pause) = (self.0.kv(op), Backoff::new(MIN_PAUSE, MAX_PAUSE));
-        for _ in 0..MAX_ATTEMPTS {
-            let stored = read(&kv, &self.0.prefix, 0).await?;
-            let (leaves, result) = change(&stored)?;
-            if let Some(revision) = self.0.commit(&kv, SavePlan::storing(&self.0.prefix, &stored, leaves)).await? {
-                return Ok((revision, result));
-            }
-            pause.pause().await;
-        }
-        Err(self.0.error(ErrorKind::Conflict, op, "others keep saving this configuration"))
     }
 }
 

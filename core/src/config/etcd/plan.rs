@@ -68,11 +68,18 @@ impl SavePlan {
     /// Deletions are noticed only among the first [`MAX_COMPARED`] values. If more are stored, the transaction puts the
     /// whole document, so that it is complete even if some values were deleted.
     pub(super) fn replacing(prefix: &str, known: &Stored, document: &flatten::Leaves) -> Self {
-        Self::storing(prefix, known, leaves(document, &known.leaves))
+        Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
     }
 
-    /// As [`SavePlan::replacing`], for exactly these keys and texts. Without any, the configuration is deleted.
-    pub(super) fn storing(prefix: &str, known: &Stored, mut leaves: Leaves) -> Self {
+    /// As [`SavePlan::replacing`], for exactly these keys and texts. Without any, the configuration is deleted. The
+    /// transaction also has the few `conditions` and the `other_ops` of the history.
+    pub(super) fn storing(
+        prefix: &str,
+        known: &Stored,
+        mut leaves: Leaves,
+        conditions: Vec<Compare>,
+        other_ops: Vec<Op>,
+    ) -> Self {
         let full = |key: &[u8]| [prefix.as_bytes(), key].concat();
         // Holds if no key was put since. etcd evaluates a range without keys as one key with mod revision 0.
         let no_put = Compare::mod_revision(prefix, Cmp::Less, known.revision.saturating_add(1));
@@ -101,7 +108,9 @@ impl SavePlan {
         }
         let puts = leaves.iter().filter(|(_, leaf)| leaf.mod_revision == PUT);
         ops.extend(puts.map(|(path, leaf)| Op::put(full(path), leaf.text.to_vec())));
-        let compares = 1 + known.leaves.len().min(MAX_COMPARED);
+        ops.extend(other_ops);
+        let compares = 1 + known.leaves.len().min(MAX_COMPARED) + conditions.len();
+        let txn = conditions.into_iter().fold(txn, Txn::when);
         Self { txn: with_operations(txn, compares, ops), saved: Saved(leaves) }
     }
 }

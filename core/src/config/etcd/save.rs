@@ -1,15 +1,23 @@
 //! Saving a document, with and without a condition.
 
-use super::leaves::Stored;
-use super::plan::SavePlan;
+use std::time::Duration;
+
+use super::leaves::{Leaves, Stored};
+use super::plan::{self, SavePlan};
 use super::{EtcdSource, read};
 use crate::config::document::Document;
+use crate::config::flatten;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::time::BootTime;
+use crate::time::{Backoff, BootTime};
 use crate::transport::CallKind;
 
 const OP: &str = "config.save";
+
+/// How often a conditional change is tried. Each attempt that fails means that somebody else has succeeded.
+const MAX_ATTEMPTS: usize = 200;
+const MIN_PAUSE: Duration = Duration::from_millis(2);
+const MAX_PAUSE: Duration = Duration::from_millis(250);
 
 impl EtcdSource {
     /// Replaces the whole document in one revision, and returns that revision. Readers see either the old document or the
@@ -17,7 +25,7 @@ impl EtcdSource {
     ///
     /// Sends one request, whatever the size of the document. If this source knows what is stored and that is at most 100
     /// values, only the differences are written. A second request follows if another client has changed the document in
-    /// the meantime, or if the first one was too large and a smaller one may work.
+    /// the meantime, or if the first one was too large and a smaller one may work. See also [`EtcdSource::with_history`].
     ///
     /// # Errors
     /// - InvalidArgument for a document that could not be read back unchanged, for example with two keys that differ only
@@ -32,6 +40,14 @@ impl EtcdSource {
     pub async fn save(&self, document: &Document) -> Result<i64> {
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
+        self.recorder.check(OP)?;
+        if self.recorder.is_on() {
+            match Box::pin(self.save_recorded(&kv, &flat)).await {
+                // A user who may only write can still save without conditions.
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
+                saved => return saved,
+            }
+        }
         let mut known = self.known.get();
         let mut may_read = true;
         loop {
@@ -42,7 +58,12 @@ impl EtcdSource {
             match self.commit(&kv, plan).await {
                 // The cluster was restored from a backup, and may contain keys that we do not know.
                 Ok(Some(revision)) if known.as_ref().is_some_and(|known| known.revision >= revision) => known = None,
-                Ok(Some(revision)) => return Ok(revision),
+                Ok(Some(revision)) => {
+                    if self.recorder.is_on() {
+                        self.recorder.denied();
+                    }
+                    return Ok(revision);
+                }
                 Ok(None) => known = None,
                 // Knowing which keys to delete makes the request smaller, up to a third of the size.
                 Err(error) if known.is_none() && may_read && is_too_large(&error) => {
@@ -52,6 +73,39 @@ impl EtcdSource {
                 Err(error) => return Err(error),
             }
         }
+    }
+
+    /// A version needs the state that it replaces, so a recording save is always conditional.
+    async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<i64> {
+        let leaves = |stored: &Stored| plan::leaves(flat, &stored.leaves);
+        if let Some(known) = self.known.get()
+            && let Some(revision) = self.replace(kv, &known, leaves(&known), "save").await?
+            // Otherwise the cluster was restored from a backup, and may contain keys that we do not know.
+            && revision > known.revision
+        {
+            return Ok(revision);
+        }
+        Ok(self.modify(kv, "save", |stored| Ok((leaves(stored), ()))).await?.0)
+    }
+
+    /// Reads what is stored, and stores what `change` makes of it. Starts again if somebody else has saved in between.
+    pub(super) async fn modify<T>(
+        &self,
+        kv: &KvClient,
+        action: &str,
+        change: impl Fn(&Stored) -> Result<(Leaves, T)>,
+    ) -> Result<(i64, T)> {
+        self.recorder.check(kv.op())?;
+        let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+        for _ in 0..MAX_ATTEMPTS {
+            let stored = self.read_current(kv).await?;
+            let (leaves, result) = change(&stored)?;
+            if let Some(revision) = self.replace(kv, &stored, leaves, action).await? {
+                return Ok((revision, result));
+            }
+            pause.pause().await;
+        }
+        Err(self.error(ErrorKind::Conflict, kv.op(), "others keep saving this configuration"))
     }
 
     /// Saves the document only if it has not changed since `revision`, for example the [`Document::revision`] of a loaded
@@ -68,24 +122,30 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
     pub async fn save_if(&self, document: &Document, revision: i64) -> Result<i64> {
-        if revision < 0 {
-            return Err(Error::invalid(OP, "revision", "must not be negative"));
-        }
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
-        let conflict = |why: &str| Error::new(ErrorKind::Conflict, OP).with_key(&*self.prefix).with_detail(why);
-        let known = match self.known.get().filter(|known| known.revision == revision) {
-            Some(known) => known,
-            None if revision == 0 => Stored::default(),
-            None => read(&kv, &self.prefix, revision).await.map_err(|error| match error.kind() {
+        self.recorder.check(OP)?;
+        let known = self.stored_at(&kv, revision).await?;
+        let saved = self.replace(&kv, &known, plan::leaves(&flat, &known.leaves), "save").await?;
+        saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "the document has changed"))
+    }
+
+    /// What was stored at the revision of a conditional save.
+    pub(super) async fn stored_at(&self, kv: &KvClient, revision: i64) -> Result<Stored> {
+        if revision < 0 {
+            return Err(Error::invalid(kv.op(), "revision", "must not be negative"));
+        }
+        let conflict = |why: &str| self.error(ErrorKind::Conflict, kv.op(), why);
+        match self.known.get().filter(|known| known.revision == revision) {
+            Some(known) => Ok(known),
+            None if revision == 0 => Ok(Stored::default()),
+            None => read(kv, &self.prefix, revision).await.map_err(|error| match error.kind() {
                 ErrorKind::Compacted => conflict("the revision was compacted, so changes since then are unknown"),
                 // etcd's error for a revision in the future.
                 ErrorKind::InvalidArgument => conflict("the cluster has not reached this revision; was it restored?"),
                 _ => error,
-            })?,
-        };
-        let saved = self.commit(&kv, SavePlan::replacing(&self.prefix, &known, &flat)).await?;
-        saved.ok_or_else(|| conflict("the document has changed"))
+            }),
+        }
     }
 
     /// Returns the revision, or `None` if a condition of the plan did not hold.
@@ -101,6 +161,6 @@ impl EtcdSource {
 }
 
 /// Not true if etcd's database is full: then the request may have been applied.
-fn is_too_large(error: &Error) -> bool {
+pub(super) fn is_too_large(error: &Error) -> bool {
     error.kind() == ErrorKind::ResourceExhausted && !error.maybe_applied()
 }

@@ -102,7 +102,7 @@ impl Bench {
                 }
                 Ok(vec![began.elapsed()])
             }
-            "save_10" | "save_100" | "save_one" => self.save(operation, count).await,
+            "save_10" | "save_100" | "save_one" | "save_recorded" => self.save(operation, count).await,
             "load_10" | "load_100" => {
                 let source = self.source(&operation.replace("load", "save"))?;
                 times(count, async || source.load().await).await
@@ -180,7 +180,10 @@ impl Bench {
     /// Saves a document with new values each time; `save_one` changes one value of 100.
     async fn save(&mut self, operation: &str, count: usize) -> Round {
         let leaves = if operation == "save_10" { 10 } else { 100 };
-        let source = self.source(operation)?;
+        let mut source = self.source(operation)?;
+        if operation == "save_recorded" {
+            source = source.with_history(gocore_etcd_core::config::HistoryOptions::default()).map_err(told)?;
+        }
         let saves = &mut self.saves;
         let save = async || {
             *saves += 1;

@@ -63,6 +63,7 @@ pub(super) const ROWS: &[Row] = &[
         ],
     },
     times("save_100", 100, &[aim("save 100 values", 0.6)]),
+    times("save_recorded", 100, &[aim("save 100 values with history (Go: without)", 1.0)]),
     times("save_10", 100, &[aim("save 10 values", 0.7)]),
     times("save_one", 100, &[aim("save 1 changed of 100", 0.33)]),
     Row { before: Some("save_100"), ..times("load_100", 150, &[aim("load 100 values", 0.6)]) },

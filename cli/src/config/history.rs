@@ -1,0 +1,99 @@
+//! The history of a configuration: the options of commands that record, `history`, `rollback` and `forget`.
+
+use clap::Args;
+use gocore_etcd_core::config::engine::{Editor, Recorded};
+use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
+use serde::Serialize;
+
+use crate::failure::{Outcome, say};
+use crate::output::Output;
+
+/// The options of each command that changes a configuration.
+#[derive(Args)]
+pub(super) struct Recording {
+    /// A message for the history
+    #[arg(short, long, conflicts_with = "no_history")]
+    message: Option<String>,
+    /// Do not record a version
+    #[arg(long)]
+    no_history: bool,
+}
+
+impl Recording {
+    /// Runs a change with a source that records it, and says what the user should know about that.
+    pub(super) async fn run(
+        self,
+        source: EtcdSource,
+        name: &str,
+        change: impl AsyncFnOnce(&EtcdSource) -> Outcome<()>,
+    ) -> Outcome<Recorded> {
+        let source = if self.no_history { source } else { source.with_history(HistoryOptions::default())? };
+        let source = source.with_message(&self.message.unwrap_or_default());
+        change(&source).await?;
+        let recorded = Editor(&source).recorded();
+        match &recorded {
+            Recorded::Version { is_first: true, .. } => say_that_copies_remain(name),
+            Recorded::Denied(why) => say(&format!("warning: {why}")),
+            Recorded::Version { .. } | Recorded::Nothing => {}
+        }
+        Ok(recorded)
+    }
+}
+
+fn say_that_copies_remain(name: &str) {
+    say(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
+}
+
+/// Says that a deleted configuration still has copies, unless that was said already or is not so.
+pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Recorded) {
+    let may_have_copies = match recorded {
+        Recorded::Version { is_first, .. } => !is_first,
+        // Somebody who may not read the history cannot know.
+        Recorded::Nothing | Recorded::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
+    };
+    if may_have_copies {
+        say_that_copies_remain(name);
+    }
+}
+
+#[derive(Serialize)]
+struct Version {
+    version: i64,
+    revision: i64,
+    time: String,
+    user: String,
+    host: String,
+    action: String,
+    message: String,
+    by_others: bool,
+    size: u64,
+}
+
+pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
+    let versions = source.history().await?.into_iter().map(|it| Version {
+        version: it.version,
+        revision: it.revision,
+        time: humantime::format_rfc3339_seconds(it.time).to_string(),
+        user: it.user,
+        host: it.host,
+        action: it.action,
+        message: it.message,
+        by_others: it.by_others,
+        size: it.size,
+    });
+    output.list(&versions.collect::<Vec<_>>(), ["VERSION", "TIME", "USER", "HOST", "ACTION", "MESSAGE"], |it| {
+        [&it.version.to_string(), &it.time, &it.user, &it.host, &it.action, &it.message].map(String::clone)
+    })
+}
+
+pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<()> {
+    let (revision, target) = Editor(source).rollback(version).await?;
+    say(&format!("{name} was rolled back to {target}, and saved at revision {revision}"));
+    Ok(())
+}
+
+pub(super) async fn forget(source: &EtcdSource, name: &str) -> Outcome<()> {
+    source.forget_history().await?;
+    say(&format!("the history of {name} was deleted; etcd keeps deleted values until its next compaction"));
+    Ok(())
+}

@@ -1,0 +1,91 @@
+//! `gocore-etcd config history`, `rollback` and `forget`
+
+use std::fs;
+
+use gocore_etcd_core::Range;
+use gocore_etcd_tests::Server;
+use gocore_etcd_tests::story::client_of;
+use serde_json::Value;
+
+use crate::shell::{Finished, Shell};
+
+async fn config(shell: &Shell, arguments: &[&str], code: i32) -> Finished {
+    let finished = shell.run(&[&["config"], arguments].concat()).await;
+    assert_eq!(finished.code, code, "{arguments:?}: {finished:?}");
+    finished
+}
+
+async fn actions(shell: &Shell) -> Vec<String> {
+    let history = config(shell, &["history", "app", "--json"], 0).await.out;
+    assert!(!history.contains("hush"), "{history}");
+    let versions: Vec<Value> = serde_json::from_str(&history).unwrap();
+    versions
+        .iter()
+        .map(|it| format!("{}: {}", it["action"].as_str().unwrap(), it["message"].as_str().unwrap()))
+        .collect()
+}
+
+#[tokio::test]
+async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
+    // A compaction would disturb the tests that share a server.
+    let server = Server::plain().await;
+    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
+    let kv = client_of(&server).await.kv();
+    for (path, value) in [("Zip", "01234 # as printed"), ("password", "!secret hush"), ("broken", "[a")] {
+        kv.put(format!("/go-core/config/app/{path}"), value).await.unwrap();
+    }
+    let stored = async || {
+        let kvs = kv.list(Range::prefix("/go-core/config/")).await.unwrap().kvs;
+        kvs.into_iter().map(|kv| (kv.key, kv.value)).collect::<Vec<_>>()
+    };
+    let (before, folder) = (stored().await, tempfile::tempdir().unwrap());
+    let file = folder.path().join("wrong.yaml").display().to_string();
+    fs::write(&file, "other: 1\n").unwrap();
+    assert!(config(&shell, &["import", "app", &file, "--dry-run"], 0).await.out.contains("-zip: 01234\n+other: 1\n"));
+    assert_eq!(stored().await, before);
+    let import = config(&shell, &["import", "app", &file, "-m", "by mistake"], 0).await;
+    assert!(import.err.contains("config forget app"), "{import:?}");
+    let revision = kv.put("/other", "").await.unwrap();
+    server.client().await.kv_client().compact(revision, None).await.unwrap();
+
+    assert!(config(&shell, &["diff", "app", "--version", "1"], 1).await.out.contains("+zip: 01234\n"));
+    config(&shell, &["diff", "app", "--version", "2"], 0).await;
+    assert!(config(&shell, &["rollback", "app", "--dry-run"], 0).await.out.contains("-other: 1\n"));
+    config(&shell, &["rollback", "app", "7"], 66).await;
+    assert!(!config(&shell, &["rollback", "app"], 0).await.err.contains("forget"));
+    assert_eq!(stored().await, before);
+    assert_eq!(actions(&shell).await, ["changed by others: ", "save: by mistake", "rollback to version 1: "]);
+}
+
+#[tokio::test]
+async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
+    let shell = Shell::open().await.set("VISUAL", "").set("EDITOR", "sed -i s/2/3/");
+    config(&shell, &["set", "app", "password", "hush"], 0).await;
+    config(&shell, &["set", "app", "port", "2", "--no-history"], 0).await;
+    config(&shell, &["edit", "app", "-m", "edited"], 0).await;
+    config(&shell, &["unset", "app", "port"], 0).await;
+    assert!(config(&shell, &["delete", "app"], 0).await.err.contains("config forget app"));
+    let recorded = ["set password: ", "changed by others: ", "save: edited", "unset port: ", "delete: "];
+    assert_eq!(actions(&shell).await, recorded);
+    config(&shell, &["rollback", "app"], 0).await;
+    assert_eq!(config(&shell, &["get", "app"], 0).await.out, "password: hush\n");
+    config(&shell, &["forget", "app"], 0).await;
+    let left = shell.client.kv().list(Range::prefix(shell.client.key([]) + "/")).await.unwrap();
+    assert_eq!(left.kvs.len(), 1, "only the configuration itself");
+}
+
+#[tokio::test]
+async fn a_user_without_the_permission_saves_and_is_told_which_one_is_missing() {
+    let server = Server::restricted().await;
+    server.grant(gocore_etcd_core::etcd_client::Permission::read_write("/go-core/config/").with_prefix()).await;
+    let auth = server.auth().unwrap();
+    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
+    let shell = shell.set("ETCDCTL_USER", &auth.user).set("ETCDCTL_PASSWORD", &auth.password);
+    for port in ["1", "2"] {
+        let set = config(&shell, &["set", "app", "port", port], 0).await;
+        assert!(set.err.contains("readwrite on the prefix /go-core/.gocore-history/app/"), "{set:?}");
+    }
+    config(&shell, &["history", "app"], 77).await;
+    config(&shell, &["rollback", "app"], 0).await;
+    assert_eq!(config(&shell, &["get", "app", "port"], 0).await.out, "1\n");
+}

@@ -1,0 +1,204 @@
+//! The recorded versions of a configuration, and rolling back to one.
+//!
+//! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
+//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/configuration-history.md has the format.
+
+use std::sync::Arc;
+
+use super::EtcdSource;
+use super::leaves::{Leaves, Stored};
+use crate::config::document::Document;
+use crate::error::{Error, ErrorKind, Result};
+use crate::kv_client::KvClient;
+use crate::range::Range;
+
+use self::log::Log;
+pub use self::log::{ConfigVersion, HistoryOptions};
+pub use self::record::Recorded;
+pub(super) use self::record::Recorder;
+
+mod copy;
+mod keys;
+mod log;
+mod previous;
+mod record;
+
+/// What a rollback stores.
+struct Target {
+    leaves: Leaves,
+    /// `version 3`, or `revision 1207` for a state that was not recorded.
+    name: String,
+}
+
+impl EtcdSource {
+    /// Makes each save that changes something record a version: the time, the user, the host, and a copy of the stored
+    /// bytes. The version and the save are one revision in etcd. What programs without this option have written since
+    /// the newest version is recorded first, as changed by others.
+    ///
+    /// Copies keep old secrets until they are pruned, or until [`EtcdSource::forget_history`]. A user who may not write
+    /// the history saves without it, and a warning names the missing permission.
+    ///
+    /// A save still takes one request after this source has loaded or saved the stored state. Otherwise it reads first,
+    /// with two concurrent requests, and so does a load. Copies above 256 KiB take one more request per 256 KiB. A save
+    /// whose answer was lost cannot overwrite a later one.
+    ///
+    /// # Errors
+    /// InvalidArgument for a limit outside its range.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// use gocore_etcd_core::config::{Document, HistoryOptions};
+    ///
+    /// let source = client.config_source("billing")?.with_history(HistoryOptions::default())?;
+    /// source.save(&Document::from_yaml("port: 8080")?).await?;
+    /// source.clone().with_message("try another port").save(&Document::from_yaml("port: 80")?).await?;
+    /// let first = source.history().await?[0].version;
+    /// source.rollback(first).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn with_history(mut self, options: HistoryOptions) -> Result<Self> {
+        self.recorder.options = Some(options.checked("config.source")?);
+        Ok(self)
+    }
+
+    /// Sets the message that saves and rollbacks record. They fail with InvalidArgument if it is longer than 1,024 bytes,
+    /// or if the source has no [history](EtcdSource::with_history).
+    pub fn with_message(mut self, message: &str) -> Self {
+        self.recorder.message = message.into();
+        self
+    }
+
+    /// Lists the recorded versions, the oldest first. Sends one request, and reads no copies.
+    ///
+    /// # Errors
+    /// PermissionDenied if the user may not read the history.
+    ///
+    /// # Cancel safety
+    /// Safe: it only reads.
+    pub async fn history(&self) -> Result<Vec<ConfigVersion>> {
+        Ok(self.read_log(&self.kv("config.history")).await?.versions())
+    }
+
+    /// Reads the document of a version. With `None`, reads what [`EtcdSource::rollback`] would store. The document's
+    /// revision is 0. Sends two requests for a version.
+    ///
+    /// # Errors
+    /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged,
+    /// or if it has a value that is not valid YAML.
+    ///
+    /// # Cancel safety
+    /// Safe: it only reads.
+    pub async fn load_version(&self, version: impl Into<Option<i64>>) -> Result<Document> {
+        const OP: &str = "config.load_version";
+        let document = self.stored_version(OP, version.into()).await?.document(OP, &self.prefix)?;
+        Ok(document.unwrap_or_default())
+    }
+
+    /// Saves exactly the bytes of a version again, in one revision, and returns that. It is a save like any other:
+    /// watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
+    ///
+    /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
+    /// revisions, or from the newest version once those are compacted. Sends four requests for a version.
+    ///
+    /// # Errors
+    /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged.
+    /// Conflict if somebody else saves during the call. Nothing was written then. If the answer was lost,
+    /// [`Error::maybe_applied`] is true; before undoing again, look at the history, or the undo itself may be undone.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the version is saved completely or not at all.
+    pub async fn rollback(&self, version: impl Into<Option<i64>>) -> Result<i64> {
+        Ok(self.roll_back(version.into(), None).await?.0)
+    }
+
+    /// As [`EtcdSource::rollback`], but only if the document has not changed since `revision`; see
+    /// [`EtcdSource::save_if`].
+    ///
+    /// # Errors
+    /// Those of [`EtcdSource::rollback`].
+    pub async fn rollback_if(&self, version: impl Into<Option<i64>>, revision: i64) -> Result<i64> {
+        Ok(self.roll_back(version.into(), Some(revision)).await?.0)
+    }
+
+    /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version is
+    /// 1 again. etcd itself keeps deleted values until its next compaction.
+    ///
+    /// # Errors
+    /// PermissionDenied if the user may not write the history.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, all versions are deleted or none.
+    pub async fn forget_history(&self) -> Result<()> {
+        self.recorder.remember(None);
+        self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.all())).await.map(drop)
+    }
+
+    /// Returns the new revision, and the name of what was stored.
+    pub(super) async fn roll_back(&self, version: Option<i64>, revision: Option<i64>) -> Result<(i64, String)> {
+        const OP: &str = "config.rollback";
+        check(OP, version)?;
+        self.recorder.check(OP)?;
+        let kv = self.kv(OP);
+        let current = match revision {
+            Some(revision) => self.stored_at(&kv, revision).await?,
+            None => super::read(&kv, &self.prefix, 0).await?,
+        };
+        let Target { leaves, name } = match version {
+            Some(version) => self.recorded(&kv, &self.read_log(&kv).await?, version).await?,
+            None => self.previous(&kv, &current).await?,
+        };
+        let saved = self.replace(&kv, &current, leaves, &format!("rollback to {name}")).await?;
+        let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;
+        Ok((saved, name))
+    }
+
+    /// The keys and values of a version, or of the state before the last change.
+    pub(super) async fn stored_version(&self, op: &'static str, version: Option<i64>) -> Result<Stored> {
+        check(op, version)?;
+        let kv = self.kv(op);
+        let target = match version {
+            Some(version) => self.recorded(&kv, &self.read_log(&kv).await?, version).await?,
+            None => self.previous(&kv, &super::read(&kv, &self.prefix, 0).await?).await?,
+        };
+        Ok(Stored { revision: 0, leaves: Arc::new(target.leaves) })
+    }
+
+    /// Reads the copy of a version.
+    async fn recorded(&self, kv: &KvClient, log: &Log, version: i64) -> Result<Target> {
+        let keys = &self.recorder.keys;
+        let not_found = |why: String| self.error(ErrorKind::NotFound, kv.op(), why);
+        let damaged = |key: String, what: &str| {
+            let error = Error::new(ErrorKind::Malformed, kv.op()).with_key(key);
+            error.with_detail(format!("the {what} of version {version} is damaged"))
+        };
+        let entry =
+            log.entry(version).ok_or_else(|| not_found(format!("there is no version {version}: {}", log.extent())))?;
+        let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry(version), "entry"))?;
+        if record.size == 0 {
+            return Err(not_found(format!("version {version} is a deletion, and has no document")));
+        }
+        let prefix = keys.copy(version, &record.digest);
+        let parts = kv.list_all(Range::prefix(prefix.as_str())).await?.kvs;
+        let bytes: Vec<u8> = parts.into_iter().flat_map(|part| part.value).collect();
+        let leaves = copy::decode(&bytes).filter(|_| copy::digest(&bytes) == record.digest);
+        let leaves = leaves.filter(|leaves| !leaves.is_empty()).ok_or_else(|| damaged(prefix, "copy"))?;
+        Ok(Target { leaves, name: format!("version {version}") })
+    }
+
+    /// Reads all entries, and remembers them for the next save.
+    async fn read_log(&self, kv: &KvClient) -> Result<Log> {
+        let listing = kv.list_all(Range::prefix(self.recorder.keys.log())).await;
+        let log = listing.map(|listing| Log::read(&self.recorder.keys, listing.revision, &listing.kvs));
+        self.recorder.remember(log.as_ref().ok().cloned());
+        log
+    }
+}
+
+fn check(op: &'static str, version: Option<i64>) -> Result<()> {
+    match version {
+        Some(..=0) => Err(Error::invalid(op, "version", "must be at least 1")),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,41 @@
+//! The copy of a configuration: its keys and values in one string of bytes, exactly as they are stored.
+//!
+//! Each key is a line `{length of the key} {length of the value} {key} {value}`. Nothing is escaped, so any bytes fit, and
+//! a copy is hardly larger than its content.
+
+use siphasher::sip128::SipHasher13;
+
+use crate::config::etcd::leaves::{Leaf, Leaves};
+
+pub(super) fn encode(leaves: &Leaves) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for (key, Leaf { text, .. }) in leaves {
+        for part in [format!("{} {} ", key.len(), text.len()).as_bytes(), key, b" ", text, b"\n"] {
+            bytes.extend_from_slice(part);
+        }
+    }
+    bytes
+}
+
+/// None if the bytes are not a copy.
+pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {
+    let mut leaves = Leaves::new();
+    while !bytes.is_empty() {
+        let mut words = bytes.splitn(3, |byte| *byte == b' ');
+        let mut length = || std::str::from_utf8(words.next()?).ok()?.parse::<usize>().ok();
+        let (key_length, text_length) = (length()?, length()?);
+        let (key, rest) = words.next()?.split_at_checked(key_length)?;
+        let (text, rest) = rest.strip_prefix(b" ")?.split_at_checked(text_length)?;
+        leaves.insert(key.to_vec(), Leaf::new(key, text, 0));
+        bytes = rest.strip_prefix(b"\n")?;
+    }
+    Some(leaves)
+}
+
+/// Detects changes and damage. It is no protection against somebody who may write the history.
+pub(super) fn digest(bytes: &[u8]) -> String {
+    SipHasher13::new().hash(bytes).as_bytes().map(|byte| format!("{byte:02x}")).concat()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,61 @@
+//! The keys of the history of one configuration.
+
+use std::sync::Arc;
+
+use crate::keyspace::Keyspace;
+
+/// The prefix of one history, with the last slash. Numbers have a fixed width, so that keys are in their order.
+#[derive(Clone, Debug)]
+pub(crate) struct HistoryKeys(Arc<str>);
+
+impl HistoryKeys {
+    /// A save adds up to two versions, which must have 12 digits.
+    pub(crate) const MAX_VERSION: i64 = 999_999_999_998;
+
+    /// The keys are not below `.gocore/`, which every user of locks may read. A `/` in the name is escaped, so that a
+    /// permission for one history includes no other.
+    pub(crate) fn new(keyspace: &Keyspace, name: &str) -> Self {
+        let name = name.replace('%', "%25").replace('/', "%2F");
+        Self((keyspace.key([".gocore-history", &name]) + "/").into())
+    }
+
+    /// The prefix of all its keys.
+    pub(crate) fn all(&self) -> &str {
+        &self.0
+    }
+
+    /// The prefix of all entries.
+    pub(crate) fn log(&self) -> String {
+        format!("{}log/", self.0)
+    }
+
+    pub(crate) fn entry(&self, version: i64) -> String {
+        format!("{}log/{version:012}", self.0)
+    }
+
+    /// The version whose entry has this key, if there is one.
+    pub(crate) fn version_of(&self, key: &[u8]) -> Option<i64> {
+        let digits = key.strip_prefix(self.0.as_bytes())?.strip_prefix(b"log/")?;
+        let is_number = digits.len() == 12 && digits.iter().all(u8::is_ascii_digit);
+        std::str::from_utf8(digits).ok()?.parse().ok().filter(|version| is_number && *version > 0)
+    }
+
+    /// The prefix of all copies.
+    pub(crate) fn copies(&self) -> String {
+        format!("{}doc/", self.0)
+    }
+
+    /// The prefix of the copy of a version, and of those that other saves have prepared for it.
+    pub(crate) fn copies_of(&self, version: i64) -> String {
+        format!("{}doc/{version:012}/", self.0)
+    }
+
+    /// The prefix of the parts of one copy.
+    pub(crate) fn copy(&self, version: i64, digest: &str) -> String {
+        format!("{}{digest}/", self.copies_of(version))
+    }
+
+    pub(crate) fn part(&self, version: i64, digest: &str, index: usize) -> String {
+        format!("{}{index:06}", self.copy(version, digest))
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds the state of a configuration before its last change.
+
+use super::log::Log;
+use super::{Target, copy};
+use crate::config::etcd::leaves::Stored;
+use crate::config::etcd::{EtcdSource, read};
+use crate::error::{ErrorKind, Result};
+use crate::kv_client::KvClient;
+use crate::range::Range;
+
+/// How many saves without a change are skipped in etcd's revisions.
+const MAX_SKIPPED: usize = 100;
+
+impl EtcdSource {
+    pub(super) async fn previous(&self, kv: &KvClient, current: &Stored) -> Result<Target> {
+        let log = match self.read_log(kv).await {
+            // etcd's own revisions need no further permission.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),
+            log => log?,
+        };
+        let digest = copy::digest(&copy::encode(&current.leaves));
+        if let [.., before, newest] = &log.entries[..]
+            && newest.has(&digest)
+        {
+            return self.recorded(kv, &log, before.version).await;
+        }
+        match self.in_revisions(kv, current).await {
+            Ok(Some(stored)) => {
+                return Ok(Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) });
+            }
+            Err(error) if error.kind() != ErrorKind::Compacted => return Err(error),
+            Ok(None) | Err(_) => {}
+        }
+        match log.entries.last().filter(|newest| !newest.has(&digest)) {
+            Some(newest) => self.recorded(kv, &log, newest.version).await,
+            None => {
+                let why = "no earlier document is recorded, and none was found in the revisions that etcd still has";
+                Err(self.error(ErrorKind::NotFound, kv.op(), why))
+            }
+        }
+    }
+
+    /// The last other document in etcd's revisions. Skips states without any, because the Go package deletes before it
+    /// saves.
+    async fn in_revisions(&self, kv: &KvClient, current: &Stored) -> Result<Option<Stored>> {
+        let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
+        for _ in 0..MAX_SKIPPED {
+            let Some(revision) = self.before_last_write(kv, &state).await?.filter(|revision| *revision > 0) else {
+                break;
+            };
+            state = read(kv, &self.prefix, revision).await?;
+            if !state.leaves.is_empty() && copy::encode(&state.leaves) != bytes {
+                return Ok(Some(state));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The revision before the last put or deletion that led to `state`. It may be compacted.
+    ///
+    /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary search
+    /// finds it.
+    async fn before_last_write(&self, kv: &KvClient, state: &Stored) -> Result<Option<i64>> {
+        let had_more =
+            async |revision| match kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await {
+                Err(error) if error.kind() == ErrorKind::Compacted => Ok(true),
+                listing => listing.map(|listing| listing.count > state.leaves.len() as u64),
+            };
+        let (mut low, mut high) = (state.revision, state.revision);
+        match state.leaves.values().map(|leaf| leaf.mod_revision).max() {
+            Some(put) if !had_more(put).await? => return Ok(Some(put - 1)),
+            Some(put) => low = put,
+            // Without any keys, the last put is unknown. Steps that double may miss a document that did not exist for long.
+            None => loop {
+                if low <= 1 {
+                    return Ok(None);
+                }
+                (high, low) = (low, (low - (state.revision - low).max(1)).max(1));
+                if had_more(low).await? {
+                    break;
+                }
+            },
+        }
+        while high - low > 1 {
+            let middle = low + (high - low) / 2;
+            if had_more(middle).await? { low = middle } else { high = middle }
+        }
+        Ok(Some(low))
+    }
+}

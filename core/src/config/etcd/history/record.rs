@@ -1,0 +1,262 @@
+//! Saves that record a version.
+//!
+//! A copy in the request of the save would halve the size limit. So a large one is put before, in parts. If the save then
+//! fails, the parts are deleted; if even that is impossible, the next recording save deletes them.
+
+use std::sync::{Arc, Mutex};
+
+use super::keys::HistoryKeys;
+use futures_util::future::join;
+
+use super::log::{Addition, HistoryOptions, Log, Record};
+use crate::config::etcd::leaves::{Leaves, Stored};
+use crate::config::etcd::plan::SavePlan;
+use crate::config::etcd::save::is_too_large;
+use crate::config::etcd::{EtcdSource, read};
+use crate::error::{Error, ErrorKind, Result};
+use crate::keyspace::Keyspace;
+use crate::kv_client::KvClient;
+use crate::mutex::locked;
+use crate::range::Range;
+use crate::time::unix_seconds;
+use crate::transport::CallKind;
+use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
+
+/// The size of the parts of a copy, and of all copies that the request of a save contains.
+const PART_BYTES: usize = 256 << 10;
+const MAX_MESSAGE_BYTES: usize = 1024;
+/// How often a save is tried while the history changes and the document does not.
+const MAX_ATTEMPTS: usize = 5;
+
+/// What the last save of a source has recorded.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Recorded {
+    /// Nothing: there is no history, or nothing has changed.
+    #[default]
+    Nothing,
+    /// A version.
+    Version {
+        /// The version with the saved document.
+        version: i64,
+        /// Whether nothing was recorded before.
+        is_first: bool,
+    },
+    /// Nothing, because the user lacks a permission. The message names it.
+    Denied(String),
+}
+
+/// The history settings of a source, and what it knows about the history. Clones share that knowledge.
+#[derive(Clone)]
+pub(in crate::config::etcd) struct Recorder {
+    pub(super) keys: HistoryKeys,
+    /// None if saves are not recorded.
+    pub(super) options: Option<HistoryOptions>,
+    pub(super) message: Arc<str>,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    log: Option<Log>,
+    last: Recorded,
+    /// The user and the host.
+    author: Option<(String, String)>,
+}
+
+impl Recorder {
+    pub(in crate::config::etcd) fn new(keyspace: &Keyspace, name: &str) -> Self {
+        Self { keys: HistoryKeys::new(keyspace, name), options: None, message: Arc::default(), state: Arc::default() }
+    }
+
+    pub(in crate::config::etcd) fn is_on(&self) -> bool {
+        self.options.is_some()
+    }
+
+    pub(in crate::config::etcd) fn last(&self) -> Recorded {
+        locked(&self.state).last.clone()
+    }
+
+    /// Refuses a message that cannot be recorded.
+    pub(in crate::config::etcd) fn check(&self, op: &'static str) -> Result<()> {
+        if self.message.len() > MAX_MESSAGE_BYTES {
+            return Err(Error::invalid(
+                op,
+                "message",
+                format_args!("must not be longer than {MAX_MESSAGE_BYTES} bytes"),
+            ));
+        }
+        if !self.message.is_empty() && !self.is_on() {
+            return Err(Error::invalid(op, "message", "is only recorded by a source with a history"));
+        }
+        Ok(())
+    }
+
+    /// Notes that a save was not recorded, and logs that unless the save before was not either.
+    pub(in crate::config::etcd) fn denied(&self) {
+        let why = format!(
+            "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
+            self.keys.all()
+        );
+        let before = std::mem::replace(&mut locked(&self.state).last, Recorded::Denied(why.clone()));
+        if !matches!(before, Recorded::Denied(_)) {
+            tracing::warn!("{why}");
+        }
+    }
+
+    pub(super) fn remember(&self, log: Option<Log>) {
+        locked(&self.state).log = log;
+    }
+
+    fn own_record(&self, etcd_user: Option<&str>, action: &str) -> Record {
+        let (user, host) = locked(&self.state).author.get_or_insert_with(|| author(etcd_user)).clone();
+        let (action, message) = (action.chars().take(MAX_MESSAGE_BYTES).collect(), self.message.to_string());
+        Record { time: unix_seconds(), action, user, host, message, ..Record::default() }
+    }
+}
+
+fn author(etcd_user: Option<&str>) -> (String, String) {
+    let login = || ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok());
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::env::var("HOSTNAME"));
+    (etcd_user.map(str::to_owned).or_else(login).unwrap_or_default(), host.unwrap_or_default().trim().to_owned())
+}
+
+impl EtcdSource {
+    /// Reads what is stored now. A source with a history also reads its entries, so that the next save need not.
+    pub(in crate::config::etcd) async fn read_current(&self, kv: &KvClient) -> Result<Stored> {
+        if !self.recorder.is_on() {
+            return read(kv, &self.prefix, 0).await;
+        }
+        // If the entries cannot be read, the save reads them again and reports why.
+        Box::pin(join(read(kv, &self.prefix, 0), self.read_log(kv))).await.0
+    }
+
+    /// Stores `leaves` if `known` is still what is stored. Returns the revision, or None if it is not.
+    pub(in crate::config::etcd) async fn replace(
+        &self,
+        kv: &KvClient,
+        known: &Stored,
+        leaves: Leaves,
+        action: &str,
+    ) -> Result<Option<i64>> {
+        if let Some(options) = self.recorder.options {
+            match Box::pin(self.record(kv, known, &leaves, action, options)).await {
+                Err(error) if error.kind() == ErrorKind::PermissionDenied && !error.maybe_applied() => {}
+                recorded => return recorded,
+            }
+        }
+        let saved = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
+        if saved.is_some() && self.recorder.is_on() {
+            self.recorder.denied();
+        }
+        Ok(saved)
+    }
+
+    async fn record(
+        &self,
+        kv: &KvClient,
+        known: &Stored,
+        leaves: &Leaves,
+        action: &str,
+        options: HistoryOptions,
+    ) -> Result<Option<i64>> {
+        let own = self.recorder.own_record(kv.transport().username().as_deref(), action);
+        let remembered = locked(&self.recorder.state).log.clone();
+        let mut log = match remembered {
+            Some(log) => log,
+            None => self.read_log(kv).await?,
+        };
+        let mut is_large = false;
+        for _ in 0..MAX_ATTEMPTS {
+            if log.next_version() >= HistoryKeys::MAX_VERSION {
+                return Err(self.error(
+                    ErrorKind::Malformed,
+                    kv.op(),
+                    "the history has no version numbers left: forget it",
+                ));
+            }
+            let addition = log.addition(known, leaves, &own, options);
+            is_large |= addition.copies.iter().map(|copy| copy.bytes.len()).sum::<usize>() > PART_BYTES;
+            let saved = self.commit_with(kv, known, leaves, (&log, &addition), is_large).await;
+            // After a lost answer the save may still be applied, and then needs its copies.
+            if is_large
+                && saved.as_ref().map_or_else(|error| !error.maybe_applied() && !error.is_retryable(), Option::is_none)
+            {
+                self.discard_copies(kv, &log, &addition).await;
+            }
+            match saved {
+                Ok(Some(revision)) => {
+                    let (newest, is_first) =
+                        (addition.added().last().map(|entry| entry.version), log.entries.is_empty());
+                    let mut state = locked(&self.recorder.state);
+                    state.last = newest.map_or(Recorded::Nothing, |version| Recorded::Version { version, is_first });
+                    state.log = Some(addition.at(revision));
+                    return Ok(Some(revision));
+                }
+                Ok(None) => {
+                    let before = std::mem::replace(&mut log, self.read_log(kv).await?);
+                    // Revision 0 means that nothing is stored, at any time.
+                    let is_outdated =
+                        log.entries.last().is_some_and(|newest| (1..newest.revision).contains(&known.revision));
+                    if is_outdated || log.entries == before.entries {
+                        return Ok(None);
+                    }
+                }
+                Err(error) if is_too_large(&error) && !is_large => is_large = true,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Saves with an addition to the log. If `is_large`, puts the copies first.
+    async fn commit_with(
+        &self,
+        kv: &KvClient,
+        known: &Stored,
+        leaves: &Leaves,
+        (log, addition): (&Log, &Addition),
+        is_large: bool,
+    ) -> Result<Option<i64>> {
+        let keys = &self.recorder.keys;
+        let (mut conditions, mut ops) = (log.unchanged(keys), addition.operations(keys));
+        if mistake!("history-recorded-over-a-newer-one") {
+            conditions.clear();
+        }
+        for copy in &addition.copies {
+            for (index, part) in copy.bytes.chunks(PART_BYTES).enumerate() {
+                let key = keys.part(copy.version, &copy.digest, index);
+                if !is_large {
+                    ops.push(Op::put(key, part));
+                    continue;
+                }
+                // Whatever happens to this request, the document was not saved.
+                let created =
+                    self.put_part(kv, log, &key, part).await.map_err(|error| error.with_maybe_applied(false))?;
+                let Some(created) = created else { return Ok(None) };
+                // Parts are only deleted together, so the first one shows that all are still there.
+                conditions.extend((index == 0).then(|| Compare::create_revision(key, Cmp::Equal, created)));
+            }
+        }
+        self.commit(kv, SavePlan::storing(&self.prefix, known, leaves.clone(), conditions, ops)).await
+    }
+
+    /// Returns the create revision of the part, or None if the log has changed. So a late request leaves nothing behind the
+    /// save that deletes unused parts.
+    async fn put_part(&self, kv: &KvClient, log: &Log, key: &str, part: &[u8]) -> Result<Option<i64>> {
+        let txn = self.while_unchanged(log).then(Op::put(key, part)).then(Op::Get(Range::key(key).keys_only()));
+        let found = kv.commit(txn, CallKind::Write).await?.results.pop().map(OpResult::into_kvs);
+        Ok(found.and_then(|kvs| Some(kvs.first()?.create_revision)))
+    }
+
+    async fn discard_copies(&self, kv: &KvClient, log: &Log, addition: &Addition) {
+        let copies = addition.copies.iter().map(|copy| self.recorder.keys.copy(copy.version, &copy.digest));
+        let txn = copies.map(|prefix| Op::Delete(Range::prefix(prefix))).fold(self.while_unchanged(log), Txn::then);
+        if let Err(error) = kv.commit(txn, CallKind::Write).await {
+            tracing::debug!(%error, "an unused copy of a configuration stays until the next recording save");
+        }
+    }
+
+    fn while_unchanged(&self, log: &Log) -> Txn {
+        log.unchanged(&self.recorder.keys).into_iter().fold(Txn::new(), Txn::when)
+    }
+}

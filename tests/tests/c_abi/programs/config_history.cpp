@@ -1,0 +1,70 @@
+// The history of a configuration in C++, and so in C: versions are recorded, read, rolled back to and forgotten.
+#include "check.hpp"
+
+#include <filesystem>
+#include <fstream>
+#include <future>
+
+#include <unistd.h>
+
+/// Waits for the result of a call that does not block.
+template <typename T, typename Start> static T awaited(Start start)
+{
+    auto result = std::make_shared<std::promise<T>>();
+    start([result](T value, const etcd::Error &error) {
+        CHECK(!error);
+        result->set_value(std::move(value));
+    });
+    return result->get_future().get();
+}
+
+int main(int argc, char **argv)
+{
+    CHECK(argc > 1);
+    etcd::Config config;
+    config.endpoints = {argv[1]};
+    auto client = etcd::Client::connect(config);
+    const auto folder = std::filesystem::temp_directory_path() / ("gocore-etcd-history-" + std::to_string(getpid()));
+    std::filesystem::create_directory(folder);
+    std::ofstream(folder / "app.yaml") << "zip: 01234\n";
+    const auto file = etcd::ConfigSource::file(folder.string(), "app");
+    CHECK(thrown_by([&] { file.history(); }) == GOCORE_ETCD_STATUS_UNSUPPORTED);
+
+    etcd::ConfigSourceOptions recording;
+    recording.history_max_versions = 4;
+    CHECK(thrown_by([&] { client.config_source("history", recording); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    recording.history = true;
+    const auto source = client.config_source("history", recording);
+    const auto zip = [&] { return client.kv().get(client.key({"config", "history", "zip"}))->value; };
+    etcd::ConfigSaveOptions options;
+    options.message = "from the file";
+    const auto first = source.save_from(file, options);
+    CHECK(zip() == "01234");
+    client.config_source("history").save(R"({"zip": 1})");
+    source.save(R"({"zip": 2})");
+
+    const auto versions = source.history();
+    CHECK(versions.size() == 3 && versions[1].by_others && !versions[2].by_others);
+    CHECK(versions[0].version == 1 && versions[0].revision == first && versions[0].message == "from the file");
+    CHECK(versions[0].action == "save" && versions[0].size > 0);
+    CHECK(std::chrono::system_clock::now() - versions[0].time < std::chrono::hours(1));
+    CHECK(source.load_version(2).json == R"({"zip":1})");
+    CHECK(thrown_by([&] { source.rollback(9); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+    options.if_revision = first;
+    CHECK(thrown_by([&] { source.rollback(1, options); }) == GOCORE_ETCD_STATUS_CONFLICT);
+    CHECK(source.rollback(1) > first && zip() == "01234");
+
+    const auto previous = etcd::ConfigVersion::previous;
+    CHECK(awaited<etcd::ConfigDocument>([&](auto done) { source.load_version_async(previous, {}, done); }).json ==
+          R"({"zip":2})");
+    CHECK(awaited<int64_t>([&](auto done) { source.rollback_async(previous, {}, done); }) > first && zip() == "2");
+    CHECK(awaited<int64_t>([&](auto done) { source.save_from_async(file, {}, done); }) > first && zip() == "01234");
+    const auto kept = awaited<std::vector<etcd::ConfigVersion>>([&](auto done) { source.history_async({}, done); });
+    CHECK(kept.size() == 4 && kept[0].version == 3);
+    CHECK(awaited<bool>([&](auto done) {
+        source.forget_history_async({}, [done](const etcd::Error &error) { done(true, error); });
+    }));
+    CHECK(source.history().empty() && zip() == "01234");
+    source.forget_history();
+    std::filesystem::remove_all(folder);
+}

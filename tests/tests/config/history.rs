@@ -1,0 +1,210 @@
+//! Recorded versions, and rolling back to them.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use gocore_etcd_core::config::{HistoryOptions, Map};
+use gocore_etcd_core::etcd_client::Permission;
+use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
+use gocore_etcd_tests::story::{SOON, client, client_of, client_of_user};
+use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
+
+use crate::story::{PREFIX, alone, fails, json, leaves, stored};
+use crate::watching::next;
+
+const HISTORY: &str = "/go-core/.gocore-history/app/";
+
+fn recording(client: &Client) -> EtcdSource {
+    limited(client, HistoryOptions::default())
+}
+
+fn limited(client: &Client, options: HistoryOptions) -> EtcdSource {
+    client.config_source("app").expect("source").with_history(options).expect("valid limits")
+}
+
+async fn actions(source: &EtcdSource) -> Vec<String> {
+    source.history().await.expect("history").iter().map(|it| format!("{} {}", it.version, it.action)).collect()
+}
+
+async fn keys(client: &Client, below: &str) -> Vec<String> {
+    let kvs = client.kv().list(Range::prefix(format!("{HISTORY}{below}")).keys_only()).await.expect("list").kvs;
+    kvs.into_iter().map(|kv| String::from_utf8(kv.key).expect("UTF-8")).collect()
+}
+
+/// Ten values with about this many bytes together.
+fn large(bytes: usize, letter: &str) -> Document {
+    Document::new((0..10).map(|n| (format!("v{n}"), letter.repeat(bytes / 10).into())).collect::<Map>())
+}
+
+#[tokio::test]
+async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_recorded_first() {
+    let (_server, client, plain) = alone().await;
+    plain.save(&json(r#"{"a": 0}"#)).await.expect("save");
+    assert_eq!(keys(&client, "").await, [""; 0], "off by default");
+    let source = recording(&client);
+    let first = source.clone().with_message("why").save(&json(r#"{"a": 1}"#)).await.expect("save");
+    let unchanged = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
+    client.kv().put(format!("{PREFIX}b"), "010").await.expect("put");
+    fails(ErrorKind::Conflict, source.save_if(&json("{}"), unchanged).await);
+    source.save(&json("{}")).await.expect("save");
+    client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
+    source.save_if(&json(r#"{"a": 2}"#), 0).await.expect("save");
+    let expected = ["1 changed by others", "2 save", "3 changed by others", "4 save", "5 deleted by others", "6 save"];
+    assert_eq!(actions(&plain).await, expected);
+    let own = &source.history().await.expect("history")[1];
+    assert_eq!((own.revision, own.message.as_str(), own.by_others), (first, "why", false));
+    assert!(own.time.elapsed().unwrap_or_default() < Duration::from_secs(3600));
+    assert!(!own.host.is_empty() || !cfg!(target_os = "linux"));
+    assert_eq!(source.load_version(3).await.expect("version").to_yaml(), "a: 1\nb: 010\n");
+    assert_eq!(source.load_version(4).await.expect("version"), json("{}"));
+    fails(ErrorKind::NotFound, source.rollback(5).await);
+
+    let mut watch = plain.watch().expect("watch");
+    next(&mut watch).await;
+    let revision = source.rollback(3).await.expect("rollback");
+    let change = next(&mut watch).await;
+    assert_eq!((change.revision, change.changed), (revision, vec!["a".to_owned(), "b".to_owned()]));
+    assert_eq!(stored(&client).await["b"].0, "010");
+}
+
+#[tokio::test]
+async fn concurrent_saves_have_one_version_each_in_their_order() {
+    let (_server, client, plain) = alone().await;
+    let saves = (0..12).map(async |n| recording(&client).save(&leaves(1 + 20 * n, 1)).await);
+    let mut revisions = try_join_all(saves).await.expect("all are saved");
+    revisions.sort_unstable();
+    assert_eq!(plain.history().await.expect("history").iter().map(|it| it.revision).collect::<Vec<_>>(), revisions);
+    assert_eq!(plain.load_version(12).await.expect("version").flat(), plain.load().await.expect("load").flat());
+}
+
+#[tokio::test]
+async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of_the_last_save() {
+    let (_server, client, _) = alone().await;
+    limited(&client, HistoryOptions::default().max_versions(3).max_bytes(2500))
+        .save(&leaves(1, 0))
+        .await
+        .expect("save");
+    let source = recording(&client);
+    for value in 1..=4 {
+        source.save(&leaves(1, value)).await.expect("save");
+    }
+    assert_eq!(actions(&source).await, ["3 save", "4 save", "5 save"]);
+    assert!(fails(ErrorKind::NotFound, source.rollback(2).await).to_string().contains("has 3 to 5"));
+    for (bytes, letter, kept) in [(1000, "a", 3), (1000, "b", 3), (1000, "c", 2), (9000, "d", 2)] {
+        source.save(&large(bytes, letter)).await.expect("save");
+        assert_eq!((keys(&client, "log/").await.len(), keys(&client, "doc/").await.len()), (kept, kept), "{letter}");
+    }
+}
+
+#[tokio::test]
+async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
+    let (_server, client, plain) = alone().await;
+    plain.save(&large(1_500_000, "a")).await.expect("save");
+    let source = recording(&client);
+    source.save(&large(1_500_000, "b")).await.expect("save");
+    let before = keys(&client, "").await;
+    fails(ErrorKind::ResourceExhausted, source.save(&large(1_700_000, "c")).await);
+    assert_eq!(keys(&client, "").await, before);
+    source.rollback(1).await.expect("rollback");
+    assert!(plain.load().await.expect("load").flat() == large(1_500_000, "a").flat());
+    // The most operations that two levels of transactions hold.
+    for (count, value) in [(2727, 1), (2727, 2), (101, 3)] {
+        source.save(&leaves(count, value)).await.expect("save");
+    }
+
+    let small = Server::start(ServerOptions::new().flag("--max-request-bytes=300000")).await;
+    let source = recording(&client_of(&small).await);
+    source.save(&large(200_000, "a")).await.expect("the copy is sent alone");
+    assert!(source.load_version(1).await.expect("version") == large(200_000, "a"));
+}
+
+#[tokio::test]
+async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
+    let (_server, client, _) = alone().await;
+    let source = recording(&client);
+    for value in 1..=3 {
+        source.save(&leaves(1, value)).await.expect("save");
+    }
+    let copies = keys(&client, "doc/").await;
+    client.kv().put(copies[0].as_str(), "9 1 leaf00000 7\n").await.expect("put");
+    client.kv().delete(copies[1].as_str()).await.expect("delete");
+    for key in ["log/000000000003", "log/junk", "doc/000000000004/abandoned/000000"] {
+        client.kv().put(format!("{HISTORY}{key}"), "{").await.expect("put");
+    }
+    let before = stored(&client).await;
+    for version in 1..=3 {
+        let error = fails(ErrorKind::Malformed, source.rollback(version).await);
+        assert!(error.key().is_some_and(|key| key.starts_with(HISTORY)), "{error}");
+    }
+    assert_eq!(stored(&client).await, before);
+    source.save(&leaves(1, 4)).await.expect("save");
+    assert_eq!(actions(&source).await, ["1 save", "2 save", "3 damaged", "4 changed by others", "5 save"]);
+    assert!(!keys(&client, "").await.concat().contains("abandoned"));
+    recording(&client).forget_history().await.expect("forget");
+    source.save(&leaves(1, 5)).await.expect("save");
+    assert_eq!(actions(&source).await, ["1 changed by others", "2 save"]);
+}
+
+#[tokio::test]
+async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
+    let (server, client, plain) = alone().await;
+    let (source, kv) = (recording(&client), client.kv());
+    let previous = async || {
+        for _ in 0..7 {
+            kv.put("/other", "").await.expect("put");
+        }
+        source.load_version(None).await.map(|document| document.to_json())
+    };
+    fails(ErrorKind::NotFound, previous().await);
+    source.save(&json(r#"{"a": 1}"#)).await.expect("save");
+    fails(ErrorKind::NotFound, previous().await);
+    for key in ["b", "c"] {
+        kv.put(format!("{PREFIX}{key}"), "2").await.expect("put");
+    }
+    plain.save(&plain.load().await.expect("load")).await.expect("a save without a change");
+    assert_eq!(previous().await.expect("a put"), r#"{"a":1,"b":2}"#);
+    kv.delete(format!("{PREFIX}a")).await.expect("delete");
+    assert_eq!(previous().await.expect("a deleted key"), r#"{"a":1,"b":2,"c":2}"#);
+    kv.delete(Range::prefix(PREFIX)).await.expect("delete");
+    assert_eq!(previous().await.expect("a deleted document"), r#"{"b":2,"c":2}"#);
+    let revision = kv.put(format!("{PREFIX}d"), "3").await.expect("put");
+    assert_eq!(previous().await.expect("a save as by the Go package"), r#"{"b":2,"c":2}"#);
+    server.client().await.kv_client().compact(revision, None).await.expect("compact");
+    source.rollback(None).await.expect("to the newest version");
+    assert_eq!(actions(&source).await, ["1 save", "2 changed by others", "3 rollback to version 1"]);
+}
+
+#[tokio::test]
+async fn a_save_whose_answer_was_lost_has_one_version_and_a_late_rollback_is_a_conflict() {
+    let server = Server::plain().await;
+    let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);
+    let source = recording(&client([proxy.endpoint()]).await);
+    let first = source.save(&leaves(3, 1)).await.expect("save");
+    proxy.hold_answers();
+    let saver = source.clone();
+    let save = tokio::spawn(async move { saver.save(&leaves(3, 2)).await });
+    eventually(SOON, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
+    proxy.drop_connections();
+    proxy.pass();
+    assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());
+    source.load().await.expect("a read connects again");
+    source.save(&leaves(3, 2)).await.expect("the program tries again");
+    fails(ErrorKind::Conflict, source.rollback_if(1, first).await);
+    assert_eq!(actions(&source).await, ["1 save", "2 save"]);
+}
+
+#[tokio::test]
+async fn without_the_permission_a_save_is_not_recorded_and_with_it_the_etcd_user_is() {
+    let server = Server::restricted().await;
+    server.grant(Permission::write(PREFIX).with_prefix()).await;
+    let source = recording(&client_of_user(&server).await);
+    source.save(&leaves(1, 1)).await.expect("a user who may only write");
+    server.grant(Permission::read_write(PREFIX).with_prefix()).await;
+    server.grant(Permission::read(HISTORY).with_prefix()).await;
+    source.save(&leaves(1, 2)).await.expect("a user who may only read the history");
+    assert_eq!(actions(&source).await, [""; 0]);
+    server.grant(Permission::read_write(HISTORY).with_prefix()).await;
+    source.save(&leaves(1, 3)).await.expect("save");
+    let users: Vec<_> = source.history().await.expect("history").into_iter().map(|it| it.user).collect();
+    assert_eq!(users, ["", &server.auth().expect("a user").user]);
+}
