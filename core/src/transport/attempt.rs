@@ -32,6 +32,8 @@ pub(super) struct Attempt {
 pub(super) struct AttemptTarget {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) token: TokenVersion,
+    /// [`Endpoint::replacements`] before the attempt took its connection.
+    pub(super) replacements: u32,
 }
 
 impl Attempt {
@@ -84,6 +86,12 @@ impl Attempt {
         let suspected = self.suspected.load(Ordering::Relaxed);
         let is_alive = |target: AttemptTarget| target.endpoint.was_alive_after(BootTime::from_nanos(suspected));
         suspected > 0 && !self.target().is_some_and(is_alive)
+    }
+
+    /// Whether the connection that the attempt waits on was replaced. Another attempt may then reach another member,
+    /// even at the same endpoint.
+    pub(super) fn is_stranded(&self) -> bool {
+        self.target().is_some_and(|target| target.endpoint.replacements() != target.replacements)
     }
 
     /// Takes the message back. Returns true if it was not sent yet; it then never will be.

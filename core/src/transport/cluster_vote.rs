@@ -15,9 +15,10 @@ pub(super) const UNKNOWN_CLUSTER: u64 = 0;
 /// How long the first answer waits for the other addresses, unless a majority is certain earlier.
 const MAX_START_WAIT: Duration = Duration::from_millis(500);
 
-/// For how long an address must report another cluster before that counts. A load balancer with one stray member leads
-/// some of the connections in this time to our cluster.
+/// For how long, and on how many connections in a row, an address must report another cluster before that counts. A load
+/// balancer with one stray member leads some of them to our cluster.
 const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
+const REPLACEMENT_REPORTS: u32 = 6;
 
 /// The result of counting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +39,8 @@ struct Voter {
     id: Option<u64>,
     /// When the first and the last of the uninterrupted reports of `id` came.
     reported: Option<(BootTime, BootTime)>,
+    /// How many these are.
+    reports: u32,
     /// When a probe last got no answer.
     failed: Option<BootTime>,
 }
@@ -49,7 +52,8 @@ impl Voter {
     }
 
     fn lasting_vote(&self) -> Option<u64> {
-        self.vote().filter(|_| self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last))
+        let has_lasted = self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last);
+        self.vote().filter(|_| has_lasted && self.reports >= REPLACEMENT_REPORTS)
     }
 }
 
@@ -88,8 +92,9 @@ impl ClusterVote {
     /// Records that the cluster `id` has answered at `address`.
     pub(super) fn answered(&mut self, address: u32, id: u64, now: BootTime) {
         let Some(voter) = self.voters.get_mut(&address) else { return };
-        let first = voter.reported.filter(|_| voter.id == Some(id)).map_or(now, |(first, _)| first);
-        *voter = Voter { id: Some(id), reported: Some((first, now)), failed: None };
+        let earlier = voter.reported.filter(|_| voter.id == Some(id));
+        let (first, reports) = earlier.map_or((now, 1), |(first, _)| (first, voter.reports.saturating_add(1)));
+        *voter = Voter { id: Some(id), reported: Some((first, now)), reports, failed: None };
         self.first_answer.get_or_insert(now);
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwap;
@@ -43,6 +43,7 @@ pub(super) struct Endpoint {
     connector: Connector,
     shared: Arc<SharedState>,
     connections: ArcSwap<ConnectionSet>,
+    replacements: AtomicU32,
     health: Mutex<Health>,
     /// A copy of the health state, read by every request without a lock.
     state: AtomicU8,
@@ -63,6 +64,7 @@ impl Endpoint {
         Arc::new(Self {
             id,
             connections: ArcSwap::from_pointee(ConnectionSet::new(&connector)),
+            replacements: AtomicU32::new(0),
             state: AtomicU8::new(health.state() as u8),
             health: Mutex::new(health),
             address,
@@ -108,6 +110,11 @@ impl Endpoint {
     /// The connections to use for new requests.
     pub(super) fn connections(&self) -> Arc<ConnectionSet> {
         self.connections.load_full()
+    }
+
+    /// How often a probe has replaced the connection for unary requests.
+    pub(super) fn replacements(&self) -> u32 {
+        self.replacements.load(Ordering::Acquire)
     }
 
     pub(super) fn state(&self) -> HealthState {
@@ -249,6 +256,7 @@ impl Endpoint {
         if let Some(connection) = replacement {
             tracing::debug!(endpoint = %self, "a connection reaches no working member; a new one replaces it");
             self.connections.rcu(|connections| connections.with(TrafficClass::Unary, connection.clone()));
+            self.replacements.fetch_add(1, Ordering::Release);
         }
         self.shared.cluster.record(|vote| match verdict {
             Verdict::Alive | Verdict::NoQuorum => vote.confirmed(self.id.0, BootTime::now()),
@@ -313,6 +321,7 @@ impl Endpoint {
     /// Ends all streams. Later requests use new connections.
     fn disconnect(&self) {
         self.connections.swap(Arc::new(ConnectionSet::new(&self.connector))).abandoned.cancel();
+        self.replacements.fetch_add(1, Ordering::Release);
     }
 }
 

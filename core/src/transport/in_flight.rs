@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use super::attempt::Attempt;
 use super::http2::message_body::Outgoing;
-use super::retry_policy::CallKind;
+use super::retry_policy::{CallKind, MAX_ATTEMPTS};
 
 /// Does not use `FuturesUnordered`, which wakes its task once more for every future it found pending. For a single
 /// future, that costs one extra pass through the scheduler. With a few futures, polling all of them is cheaper than
@@ -66,18 +66,27 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.iter().any(|attempt| attempt.attempt.has_progressed())
     }
 
-    /// Whether the endpoints have not answered probes either.
+    /// Whether the endpoints have not answered probes either, or only on other connections.
     pub(super) fn are_unresponsive(&self) -> bool {
-        self.attempts.iter().all(|attempt| attempt.attempt.is_unresponsive())
+        self.attempts.iter().all(|attempt| attempt.attempt.is_unresponsive() || attempt.attempt.is_stranded())
     }
 
     /// Call this when no answer came for a while. Requests health probes. If the request is a write that was not sent
-    /// yet, also takes it back. Returns how many attempts were taken back.
+    /// yet, also takes it back. A read without room for another attempt drops one whose connection was replaced. Returns
+    /// how many attempts were removed.
     pub(super) fn suspect(&mut self, kind: CallKind) -> u32 {
         for attempt in &self.attempts {
             attempt.attempt.suspect();
         }
-        // A read keeps its attempts, because the first answer is used.
+        if kind.is_read()
+            && self.attempts.len() >= MAX_ATTEMPTS as usize
+            && let Some(index) = self.attempts.iter().rposition(|attempt| attempt.attempt.is_stranded())
+        {
+            // The newest, because the oldest is answered first if etcd is only slow.
+            self.attempts.remove(index);
+            return 1;
+        }
+        // Otherwise a read keeps its attempts, because the first answer is used.
         if kind != CallKind::Write || self.withdraw_unsent() > 0 {
             return 0;
         }

@@ -43,7 +43,7 @@ pub(super) enum RetryDecision {
 }
 
 /// The limit on attempts in flight. More would only add load to a cluster that is already in trouble.
-const MAX_ATTEMPTS: u32 = 3;
+pub(super) const MAX_ATTEMPTS: u32 = 3;
 const MIN_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_millis(250);
 
@@ -86,7 +86,7 @@ impl RetryPolicy {
         }
     }
 
-    /// Call this when no answer came for a while. `withdrawn` attempts were not sent and never will be.
+    /// Call this when no answer came for a while. `withdrawn` attempts are reads that were dropped, or will never be sent.
     /// `are_unresponsive` says that the endpoints of the others do not answer probes either.
     pub(super) fn silent(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);

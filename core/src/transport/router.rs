@@ -142,9 +142,13 @@ impl<'a> RoutedRequest<'a> {
             if self.causes.iter().any(|(id, _)| *id == endpoint.id()) {
                 return Err(never_sent(&self.causes));
             }
-            let connections = endpoint.connections();
+            let (replacements, connections) = (endpoint.replacements(), endpoint.connections());
             let token = self.router.shared.tokens.current();
-            self.attempt.set_target(AttemptTarget { endpoint: Arc::clone(&endpoint), token: token.version });
+            self.attempt.set_target(AttemptTarget {
+                endpoint: Arc::clone(&endpoint),
+                token: token.version,
+                replacements,
+            });
             let error = match self.send_to(&endpoint, &connections, token.header.as_ref()).await {
                 Ok(answer) => {
                     if endpoint.state() == HealthState::Down {

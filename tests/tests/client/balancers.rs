@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
 use gocore_etcd_tests::skip::is_omitted;
-use gocore_etcd_tests::{Cluster, Server, eventually, not_run};
+use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
 use tokio::time::{sleep, timeout};
 
 use crate::story::{SOON, client, connected};
@@ -80,6 +80,18 @@ async fn connections_that_reach_a_learner_are_replaced() {
     };
     eventually(SOON, "the voter serves the watches and the renewals", is_served).await;
     assert!(lock.is_held());
+}
+
+#[tokio::test]
+async fn a_read_succeeds_although_several_connections_in_a_row_reach_nobody() {
+    let server = Server::plain().await;
+    let frozen = Proxy::start(server.address());
+    let members = [vec![frozen.address(); 2], vec![server.address(); 20]].concat();
+    let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), members).await;
+    let client = client([address.to_string()]).await;
+    frozen.hold_answers();
+    // The read has used up its attempts on the first connection before a probe finds one that works.
+    client.kv().with_timeout(SOON).get("/k").await.expect("get");
 }
 
 #[tokio::test]

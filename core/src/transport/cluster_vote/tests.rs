@@ -26,8 +26,7 @@ fn decided(addresses: u32, answering: u32) -> ClusterVote {
 }
 
 fn keep_reporting(vote: &mut ClusterVote, address: u32, id: u64) {
-    vote.answered(address, id, at(1000));
-    vote.answered(address, id, at(2000));
+    (5..=10).for_each(|fifth| vote.answered(address, id, at(fifth * 200)));
 }
 
 #[test]
@@ -94,10 +93,13 @@ fn an_address_that_has_never_answered_does_not_prevent_that() {
 #[test]
 fn one_address_that_reaches_both_clusters_in_turn_stays_with_ours() {
     let mut vote = decided(1, 1);
-    for second in 1..20 {
-        vote.answered(0, OTHER, at(second * 1000));
-        assert_eq!(vote.count(at(second * 1000 + 5000)), Outcome::Chosen(OURS));
-        vote.confirmed(0, at(second * 1000 + 100));
+    // Many connections in a short time, and a few in a long time.
+    for (start, connections, pause) in [(1000, 20, 10), (2000, 5, 2000), (20_000, 5, 2000)] {
+        for now in (0..connections).map(|connection| at(start + connection * pause)) {
+            vote.answered(0, OTHER, now);
+            assert_eq!(vote.count(now), Outcome::Chosen(OURS));
+        }
+        vote.confirmed(0, at(start + connections * pause));
     }
 }
 
