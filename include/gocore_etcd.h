@@ -162,6 +162,18 @@ typedef struct gocore_etcd_config_manager gocore_etcd_config_manager;
  */
 typedef struct gocore_etcd_config_source gocore_etcd_config_source;
 
+/* A holder of a lock or leadership, or a waiter for it.
+ *
+ * Ownership: borrowed from its listing. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_contender gocore_etcd_contender;
+
+/* Contenders in order of arrival.
+ *
+ * Ownership: freed with gocore_etcd_contender_listing_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_contender_listing gocore_etcd_contender_listing;
+
 /* Why a call failed.
  *
  * Ownership: whoever receives one frees it with gocore_etcd_error_free (a const one is borrowed). It belongs to no
@@ -184,6 +196,18 @@ typedef struct gocore_etcd_instance gocore_etcd_instance;
  * once.
  */
 typedef struct gocore_etcd_instance_listing gocore_etcd_instance_listing;
+
+/* The last run of a job.
+ *
+ * Ownership: borrowed from its listing. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_job gocore_etcd_job;
+
+/* Jobs, sorted by name.
+ *
+ * Ownership: freed with gocore_etcd_job_listing_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_job_listing gocore_etcd_job_listing;
 
 /* A key with its value, revisions and lease.
  *
@@ -248,6 +272,13 @@ typedef struct gocore_etcd_log_record gocore_etcd_log_record;
  * Ownership: freed with gocore_etcd_registration_free; it keeps its client alive. Threads: any number at once.
  */
 typedef struct gocore_etcd_registration gocore_etcd_registration;
+
+/* A started run of a job. It holds the job's lock. If it is freed or lost before gocore_etcd_run_finish, it counts as
+ * interrupted.
+ *
+ * Ownership: freed with gocore_etcd_run_free; it keeps its client alive. Threads: any number at once.
+ */
+typedef struct gocore_etcd_run gocore_etcd_run;
 
 /* A call of one instance, whose result the view takes into account.
  *
@@ -2183,6 +2214,9 @@ void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
  *
  * Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
  *
+ * With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is
+ * then the writer. All are in one queue, and nobody passes a writer.
+ *
  * A lock is reported as lost before the server can give it to the next contender. This holds while clocks run at the
  * same rate within the margin (2 % of the TTL, at least 50 ms, at most 500 ms) and the server keeps its leases: no
  * revoke, delete or restore by hand, and etcd 3.4.38, 3.5.23, 3.6.5 or newer. Beyond these conditions the fencing
@@ -2205,11 +2239,18 @@ typedef struct gocore_etcd_lock_options {
     int32_t once;
     /* Must be zero. */
     int32_t reserved;
+    /* Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more holders
+       than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3. */
+    int64_t limit;
+    /* 1: hold the lock as a reader, together with other readers. Since 0.3. */
+    int32_t shared;
+    /* Must be zero. */
+    int32_t reserved_2;
 } gocore_etcd_lock_options;
 
 /* Every field of gocore_etcd_lock_options at its default. */
 #define GOCORE_ETCD_LOCK_OPTIONS_INIT \
-    { sizeof(gocore_etcd_lock_options), 0, 0, 0 }
+    { sizeof(gocore_etcd_lock_options), 0, 0, 0, 0, 0, 0 }
 
 /* Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
  *
@@ -2230,9 +2271,9 @@ gocore_etcd_status gocore_etcd_lock_acquire(gocore_etcd_client *client,
                                             gocore_etcd_lock **lock,
                                             gocore_etcd_error **err);
 
-/* Acquires the lock `key` if nobody holds it or waits for it. Never delays a waiter.
+/* Acquires the lock `key` if that needs no waiting. Never delays a waiter.
  *
- * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if somebody does. This is not an error: `*err` and `*lock` stay NULL.
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL.
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request.
  *
  * Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
@@ -2253,7 +2294,8 @@ gocore_etcd_status gocore_etcd_lock_try_acquire(gocore_etcd_client *client,
 const char *gocore_etcd_lock_key(const gocore_etcd_lock *lock);
 
 /* The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
- * backup. Pass it to systems that can refuse a lower one.
+ * backup. Pass it to systems that can refuse a lower one. Holders of a shared lock have different tokens, in order
+ * of arrival, and all of them are valid.
  *
  * Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
  */
@@ -2394,6 +2436,421 @@ gocore_etcd_status gocore_etcd_lock_on_lost(gocore_etcd_lock *lock,
                                             gocore_etcd_user_free user_free,
                                             gocore_etcd_subscription **subscription,
                                             gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Contenders
+ *
+ * Who holds a lock or leads an election, and who waits. Listings are plain values: they belong to no client and
+ * outlive it.
+ */
+
+/* Receives the result of gocore_etcd_contenders_list_async. With GOCORE_ETCD_STATUS_OK `err` is NULL. Otherwise
+ * `listing` is NULL. The callback owns both and must free them.
+ */
+typedef void (*gocore_etcd_contenders_callback)(void *user_data,
+                                                gocore_etcd_status status,
+                                                gocore_etcd_contender_listing *listing,
+                                                gocore_etcd_error *err);
+
+/* Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist, the
+ * contenders of the lock come first. If the user may read only locks or only elections, those are listed.
+ *
+ * `timeout_ms`: 0 is the client's request timeout for each request.
+ *
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
+ * INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_contenders_list(gocore_etcd_client *client,
+                                               const char *name,
+                                               int64_t timeout_ms,
+                                               gocore_etcd_contender_listing **listing,
+                                               gocore_etcd_error **err);
+
+/* As gocore_etcd_contenders_list, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_contenders_list.
+ *
+ * Ownership: the callback owns its listing and error; `user_data` is passed to `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+ * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ * never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_contenders_list_async(gocore_etcd_client *client,
+                                                     const char *name,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_contenders_callback callback,
+                                                     void *user_data,
+                                                     gocore_etcd_user_free user_free,
+                                                     gocore_etcd_error **err);
+
+/* The number of contenders.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+size_t gocore_etcd_contender_listing_len(const gocore_etcd_contender_listing *listing);
+
+/* The contender at `index`, or NULL beyond the last.
+ *
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const gocore_etcd_contender *gocore_etcd_contender_listing_contender(const gocore_etcd_contender_listing *listing,
+                                                                            size_t index);
+
+/* Frees a listing and its contenders. NULL is allowed.
+ *
+ * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_contender_listing_free(gocore_etcd_contender_listing *listing);
+
+/* Whether it contends in an election. False for a lock.
+ *
+ * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+bool gocore_etcd_contender_is_candidate(const gocore_etcd_contender *contender);
+
+/* Whether it holds the lock or leads. False if it waits.
+ *
+ * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+bool gocore_etcd_contender_holds(const gocore_etcd_contender *contender);
+
+/* Whether it shares the lock with others: a reader, or a contender with a limit above 1.
+ *
+ * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+bool gocore_etcd_contender_shared(const gocore_etcd_contender *contender);
+
+/* The limit that it has asked for, if that is above 1. Otherwise 0.
+ *
+ * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_contender_limit(const gocore_etcd_contender *contender);
+
+/* What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+ * Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_contender_identity(const gocore_etcd_contender *contender,
+                                           size_t *len);
+
+/* The fencing token that it has, or will have once it holds.
+ *
+ * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_contender_token(const gocore_etcd_contender *contender);
+
+/* The id of its lease.
+ *
+ * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_contender_lease(const gocore_etcd_contender *contender);
+
+/* The host name of its process. Empty if it is unknown, as for programs that use the Go package. `*len` (which may be
+ * NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+ * Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_contender_host(const gocore_etcd_contender *contender,
+                                       size_t *len);
+
+/* The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+ * Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_contender_program(const gocore_etcd_contender *contender,
+                                          size_t *len);
+
+/* The id of its process. 0 if it is unknown.
+ *
+ * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_contender_pid(const gocore_etcd_contender *contender);
+
+/* When its session started, in milliseconds since 1970. 0 if it is unknown.
+ *
+ * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_contender_since_ms(const gocore_etcd_contender *contender);
+
+/* =================================================================================================================
+ * Jobs
+ *
+ * Jobs that start once in a period, on whichever host asks first.
+ *
+ * A due time is started at most once, unless `retry` is set, and never after a later one. A run holds the lock of the
+ * job's name, so runs never overlap, under the conditions of the section "Lock". A cluster that is restored from a
+ * backup forgets the runs since the backup.
+ */
+
+/* When a job is due, and how it runs. Set either `every_ms` or `due_ms`. */
+typedef struct gocore_etcd_once_options {
+    /* Set by GOCORE_ETCD_ONCE_OPTIONS_INIT. */
+    size_t struct_size;
+    /* The job is due at each multiple of this period since 1970 in UTC. The call is for the last such time by this
+       host's clock. */
+    int64_t every_ms;
+    /* The call is for this due time, in milliseconds since 1970. All hosts must pass the same time. The call does not
+       wait for it. */
+    int64_t due_ms;
+    /* The TTL of the run's lock, as in gocore_etcd_lock_options. */
+    int64_t ttl_ms;
+    /* 1: start the period again if its last run has failed or was interrupted. */
+    int32_t retry;
+    /* Must be zero. */
+    int32_t reserved;
+} gocore_etcd_once_options;
+
+/* Every field of gocore_etcd_once_options at its default. */
+#define GOCORE_ETCD_ONCE_OPTIONS_INIT \
+    { sizeof(gocore_etcd_once_options), 0, 0, 0, 0, 0 }
+
+/* Receives the result of gocore_etcd_job_once_async. With GOCORE_ETCD_STATUS_OK `run` is the run. Otherwise it is
+ * NULL. `err` is NULL with GOCORE_ETCD_STATUS_OK and GOCORE_ETCD_STATUS_NOT_ACQUIRED. The callback owns both and must
+ * free them.
+ */
+typedef void (*gocore_etcd_once_callback)(void *user_data,
+                                          gocore_etcd_status status,
+                                          gocore_etcd_run *run,
+                                          gocore_etcd_error *err);
+
+/* Starts the job `name` if no host has started it in this period. `*run` is the run.
+ *
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
+ * NULL. It is also the result, with a warning in the log, while an earlier run or somebody else holds the lock `name`.
+ * The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ *
+ * Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
+ * MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
+ * DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_job_once(gocore_etcd_client *client,
+                                        const char *name,
+                                        const gocore_etcd_once_options *options,
+                                        int64_t timeout_ms,
+                                        gocore_etcd_run **run,
+                                        gocore_etcd_error **err);
+
+/* As gocore_etcd_job_once, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_job_once.
+ *
+ * Ownership: the callback owns its run and error; `user_data` is passed to `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+ * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ * runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_job_once_async(gocore_etcd_client *client,
+                                              const char *name,
+                                              const gocore_etcd_once_options *options,
+                                              int64_t timeout_ms,
+                                              gocore_etcd_once_callback callback,
+                                              void *user_data,
+                                              gocore_etcd_user_free user_free,
+                                              gocore_etcd_error **err);
+
+/* The due time that this run is for, in milliseconds since 1970.
+ *
+ * Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_run_due_ms(const gocore_etcd_run *run);
+
+/* 1 for the first run of this due time, and more for retries.
+ *
+ * Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_run_attempt(const gocore_etcd_run *run);
+
+/* A handle of the run's lock, for its token, guarded writes and its loss.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
+ * both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
+ */
+gocore_etcd_lock *gocore_etcd_run_lock(const gocore_etcd_run *run);
+
+/* Records the result of the run, and releases its lock. Idempotent: the result of the first call is the one that
+ * counts. The handle must still be freed.
+ *
+ * `failure` may be NULL: the run has succeeded. Otherwise it has failed, and the first 200 characters are stored as
+ * the reason. `timeout_ms`: 0 is the client's request timeout for each request.
+ *
+ * Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: INVALID_ARGUMENT;
+ * LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. After
+ * an error the run may count as interrupted. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
+                                          const char *failure,
+                                          int64_t timeout_ms,
+                                          gocore_etcd_error **err);
+
+/* As gocore_etcd_run_finish, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_run_finish.
+ *
+ * Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
+ * `user_data` is passed to `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_run_finish_async(gocore_etcd_run *run,
+                                                const char *failure,
+                                                int64_t timeout_ms,
+                                                gocore_etcd_done_callback callback,
+                                                void *user_data,
+                                                gocore_etcd_user_free user_free,
+                                                gocore_etcd_error **err);
+
+/* Frees a run. If it was not finished, its lock is released in the background, and it counts as interrupted. NULL is
+ * allowed.
+ *
+ * Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ */
+void gocore_etcd_run_free(gocore_etcd_run *run);
+
+/* =================================================================================================================
+ * Jobs: the last runs
+ *
+ * The last run of each job. Listings are plain values: they belong to no client and outlive it.
+ */
+
+/* The run holds the lock and has no result yet. */
+#define GOCORE_ETCD_JOB_RUNNING 1
+
+/* The run has finished. */
+#define GOCORE_ETCD_JOB_SUCCEEDED 2
+
+/* The run has reported a failure. */
+#define GOCORE_ETCD_JOB_FAILED 3
+
+/* The run has no result, and no longer holds the lock. */
+#define GOCORE_ETCD_JOB_INTERRUPTED 4
+
+/* Receives the result of gocore_etcd_jobs_list_async. With GOCORE_ETCD_STATUS_OK `err` is NULL. Otherwise `listing` is
+ * NULL. The callback owns both and must free them.
+ */
+typedef void (*gocore_etcd_jobs_callback)(void *user_data,
+                                          gocore_etcd_status status,
+                                          gocore_etcd_job_listing *listing,
+                                          gocore_etcd_error *err);
+
+/* Lists the last run of each job. A record that cannot be read is left out, with a warning in the log.
+ *
+ * `timeout_ms`: 0 is the client's request timeout for each request.
+ *
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
+ * INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_jobs_list(gocore_etcd_client *client,
+                                         int64_t timeout_ms,
+                                         gocore_etcd_job_listing **listing,
+                                         gocore_etcd_error **err);
+
+/* As gocore_etcd_jobs_list, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_jobs_list.
+ *
+ * Ownership: the callback owns its listing and error; `user_data` is passed to `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+ * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ * never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_jobs_list_async(gocore_etcd_client *client,
+                                               int64_t timeout_ms,
+                                               gocore_etcd_jobs_callback callback,
+                                               void *user_data,
+                                               gocore_etcd_user_free user_free,
+                                               gocore_etcd_error **err);
+
+/* The number of jobs.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+size_t gocore_etcd_job_listing_len(const gocore_etcd_job_listing *listing);
+
+/* The job at `index`, or NULL beyond the last.
+ *
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const gocore_etcd_job *gocore_etcd_job_listing_job(const gocore_etcd_job_listing *listing,
+                                                          size_t index);
+
+/* Frees a listing and its jobs. NULL is allowed.
+ *
+ * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_job_listing_free(gocore_etcd_job_listing *listing);
+
+/* The name of the job. `*len` (which may be NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_job_name(const gocore_etcd_job *job,
+                                 size_t *len);
+
+/* The due time of the run, in milliseconds since 1970.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_due_ms(const gocore_etcd_job *job);
+
+/* GOCORE_ETCD_JOB_RUNNING, _SUCCEEDED, _FAILED or _INTERRUPTED.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int32_t gocore_etcd_job_state(const gocore_etcd_job *job);
+
+/* Why the run failed. Empty in other states. `*len` (which may be NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_job_reason(const gocore_etcd_job *job,
+                                   size_t *len);
+
+/* 1 for the first run of this due time.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_attempt(const gocore_etcd_job *job);
+
+/* The name of the host that ran it. Empty if it is unknown. `*len` (which may be NULL) is its length.
+ *
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_job_host(const gocore_etcd_job *job,
+                                 size_t *len);
+
+/* The id of the process that ran it.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_pid(const gocore_etcd_job *job);
+
+/* When the run started, in milliseconds since 1970 by the clock of its host.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_started_ms(const gocore_etcd_job *job);
+
+/* How long the run took. 0 while it runs, and if it was interrupted.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_duration_ms(const gocore_etcd_job *job);
+
+/* The fencing token of the run's lock.
+ *
+ * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_job_token(const gocore_etcd_job *job);
 
 /* =================================================================================================================
  * Services: instances

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock, LossReason};
+use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, Failure, Outcome, say};
@@ -33,7 +33,7 @@ pub(crate) struct Times {
 }
 
 impl Times {
-    fn ttl(&self, default: Duration) -> Duration {
+    pub(crate) fn ttl(&self, default: Duration) -> Duration {
         let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default);
         // etcd counts whole seconds.
         Duration::from_secs((ttl.as_secs() + u64::from(ttl.subsec_nanos() > 0)).max(1))
@@ -45,12 +45,12 @@ impl Times {
         start.checked_add(timeout.filter(|timeout| !timeout.is_zero())?)
     }
 
-    fn connect(&self, timeout: Option<Duration>) -> Connect {
+    pub(crate) fn connect(&self, timeout: Option<Duration>) -> Connect {
         if self.wait_for_etcd { Connect::Wait(self.deadline(timeout)) } else { Connect::Now }
     }
 
     /// The guardian's options.
-    fn options(&self, default: Duration) -> Outcome<Options> {
+    pub(crate) fn options(&self, default: Duration) -> Outcome<Options> {
         let ttl = self.ttl(default);
         let grace = self.grace.unwrap_or(ttl / 3);
         // Renewals come every third of the TTL, so with a longer grace an ordinary renewal would count as overdue.
@@ -76,6 +76,12 @@ pub(crate) struct LockArguments {
     /// How long to wait for the lock; 0 for a single try [default: no limit]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     timeout: Option<Duration>,
+    /// Hold the lock as a reader, together with other readers
+    #[arg(long)]
+    shared: bool,
+    /// Let up to N commands hold the lock at the same time
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
+    limit: Option<u32>,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -112,11 +118,8 @@ impl LockArguments {
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
         let lock = supervisor.limit(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
-        let variable = ("GOCORE_ETCD_LOCK_TOKEN".to_owned(), Some(lock.token().to_string()));
-        match supervisor.run(Program { command, variables: vec![variable], log: None }, &lock).await? {
-            Verdict::Lost { .. } => {
-                Err(Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(lock.loss_reason()))))
-            }
+        match supervisor.run(Program { command, variables: vec![token_variable(&lock)], log: None }, &lock).await? {
+            Verdict::Lost { .. } => Err(lock_lost(&name, &lock)),
             verdict => Ok(verdict.exit_code()),
         }
     }
@@ -124,14 +127,15 @@ impl LockArguments {
     /// Waits for the lock, at most until the timeout.
     async fn acquire(&self, client: &Client) -> Outcome<Lock> {
         let (name, ttl) = (self.name.as_str(), self.times.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL));
+        let options = LockOptions::new().shared(self.shared).limit(self.limit);
         let taken = |why: String| Failure::new(failure::TAKEN, format!("the lock {name} is taken{why}"));
         if self.timeout == Some(Duration::ZERO) {
-            return client.try_lock(name, ttl).await?.ok_or_else(|| taken(String::new()));
+            return client.try_lock_with(name, ttl, options).await?.ok_or_else(|| taken(String::new()));
         }
         let wait = async {
             let mut waits_for_etcd = self.times.wait_for_etcd;
             loop {
-                match client.lock(name, ttl).await {
+                match client.lock_with(name, ttl, options).await {
                     // The place in the queue is lost once etcd was away for longer than the TTL. It may still be away.
                     Err(error) if error.kind() == ErrorKind::Lost || waits_for_etcd && error.is_retryable() => {
                         waits_for_etcd = true;
@@ -152,6 +156,16 @@ impl LockArguments {
             }
         }
     }
+}
+
+/// The variable in which a command gets the fencing token of its lock.
+pub(crate) fn token_variable(lock: &Lock) -> (String, Option<String>) {
+    ("GOCORE_ETCD_LOCK_TOKEN".to_owned(), Some(lock.token().to_string()))
+}
+
+/// The failure of a command that was terminated because of its lock.
+pub(crate) fn lock_lost(name: &str, lock: &Lock) -> Failure {
+    Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(lock.loss_reason())))
 }
 
 /// Whether etcd answers a read. A refusal is an answer too.

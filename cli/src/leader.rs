@@ -1,7 +1,7 @@
 //! `gocore-etcd leader`
 
 use clap::Args;
-use gocore_etcd_core::{Client, ErrorKind, Leader};
+use gocore_etcd_core::{Client, ContenderKind, ErrorKind, Leader};
 use serde_json::json;
 
 use crate::contenders;
@@ -29,15 +29,8 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         ErrorKind::Malformed => Ok(None),
         _ => Err(error),
     })?;
-    let mut candidates = contenders::read(client, "elections", ["leads", "waiting"]).await?;
-    candidates.retain(|candidate| candidate.name == name.trim_matches('/'));
-    let header = ["IDENTITY", "STATE", "HOST", "PROGRAM", "PID", "SESSION SINCE", "TOKEN"];
-    output.list(&candidates, header, |candidate| {
-        let session = &candidate.session;
-        let [host, program, pid, since] =
-            [session.host.clone(), session.program.clone(), session.pid(), session.since()];
-        [candidate.identity.clone(), candidate.state.to_owned(), host, program, pid, since, candidate.token.to_string()]
-    })
+    let candidates = client.contenders_of(ContenderKind::Election, Some(&name)).await?;
+    contenders::print(ContenderKind::Election, candidates, output)
 }
 
 async fn follow(client: &Client, name: &str, output: Output) -> Outcome<()> {

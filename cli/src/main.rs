@@ -17,6 +17,7 @@ mod guardian;
 mod http;
 #[cfg(target_os = "linux")]
 mod init;
+mod jobs;
 mod leader;
 mod locks;
 mod output;
@@ -66,6 +67,7 @@ struct Arguments {
 enum Command {
     Lock(exclusive::LockArguments),
     Lead(exclusive::LeadArguments),
+    Once(jobs::OnceArguments),
     Register(register::Arguments),
     /// List the names of all services
     #[command(after_help = "Example: gocore-etcd services")]
@@ -75,6 +77,7 @@ enum Command {
     #[command(after_help = "Example: gocore-etcd locks")]
     Locks,
     Leader(leader::Arguments),
+    Jobs(jobs::JobsArguments),
     Config(config::Arguments),
     /// Check the endpoints, versions, latency, clocks, and rights below the prefix; exit code 1 if something is wrong
     #[command(after_help = "Example: gocore-etcd check")]
@@ -115,6 +118,12 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
                 arguments.run(client, supervisor).await
             })
         }
+        Command::Once(arguments) => {
+            let forked = guardian::Forked::new(arguments.options()?)?;
+            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+                arguments.run(client, supervisor).await
+            })
+        }
         Command::Register(arguments) => {
             let forked = guardian::Forked::new(arguments.options())?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
@@ -140,6 +149,7 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
         Command::Discover(arguments) => {
             reading(&settings, async |client| discover::run(client, arguments, output).await.map(done))
         }
+        Command::Jobs(arguments) => reading(&settings, async |client| arguments.run(client, output).await.map(done)),
         Command::Locks => reading(&settings, async |client| locks::run(client, output).await.map(done)),
         Command::Leader(arguments) => {
             reading(&settings, async |client| leader::run(client, arguments, output).await.map(done))

@@ -254,7 +254,7 @@ impl Client {
         &self.0.publishers
     }
 
-    pub(crate) fn contenders(&self) -> &ContenderQueue {
+    pub(crate) fn contender_queue(&self) -> &ContenderQueue {
         &self.0.contenders
     }
 }

@@ -13,6 +13,11 @@
 //! - An entry in the queue is a value. If it is dropped at any await, its key is deleted in the background. If an
 //!   answer was lost, the fence is raised first ([`crate::session`]), so that no earlier request can put the key again.
 //!
+//! A contender of a lock may share it with others (`mode.rs`). Its key then has a mark. A reader waits for the newest
+//! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an exclusive
+//! one among them, or else for any of the N. To clients that do not know the mark, every contender is exclusive, so
+//! they wait for all.
+//!
 //! # Costs
 //! Entering: 1 request, 1 proposal (if the session already exists). A handover: the delete, one event, one read; two
 //! reads if a contender leaves that was not the owner. Waiting: no requests, except one read if other writes happen
@@ -26,18 +31,22 @@ use crate::key_value::KeyValue;
 use crate::kv_client::KvClient;
 use crate::lease::Ttl;
 use crate::monitoring::{Kind, operation_span};
-use crate::range::{Order, Range};
 use crate::session::Sessions;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 use crate::watch::Watches;
 
+mod blockers;
+pub(crate) mod listing;
+mod mode;
 mod owner;
 mod queue;
 mod queue_entry;
 mod withdrawal;
 
+pub use self::listing::{Contender, ContenderKind};
+pub(crate) use self::mode::Mode;
 pub(crate) use self::owner::Owner;
 use self::queue_entry::{Entered, QueueEntry};
 use self::withdrawal::Withdrawals;
@@ -57,9 +66,10 @@ pub(crate) struct ContenderQueue {
 pub(crate) struct AcquireRequest<'a> {
     pub(crate) op: &'static str,
     pub(crate) kind: Kind,
+    pub(crate) mode: Mode,
     /// The lock's or election's key, without a trailing slash.
     pub(crate) key: &'a str,
-    /// The value of the contender's key: empty, or the candidate's identity.
+    /// The value of the contender's key: [`Mode::value`], or the candidate's identity.
     pub(crate) value: &'a [u8],
     pub(crate) ttl: Ttl,
     pub(crate) deadline: Deadline,
@@ -82,13 +92,13 @@ impl ContenderQueue {
     }
 
     async fn queue_and_wait(&self, request: AcquireRequest<'_>) -> Result<Owner> {
-        let (mut entry, entered) = self.enter(request).await?;
+        let (entry, entered) = self.enter(request).await?;
         let revision = entered.revision;
         entry.wait_for_turn(request, entered).await?;
         Owner::new(entry, request, revision)
     }
 
-    /// Acquires at once or not at all. If there is already a contender, this only reads and does not affect others.
+    /// Acquires at once or not at all. If it would have to wait, this only reads and does not affect others.
     /// It first waits for the keys that this client is deleting from the queue, which are contenders no longer.
     ///
     /// # Cancel safety
@@ -107,8 +117,8 @@ impl ContenderQueue {
 
     /// The current owner's key and value, whichever client wrote it. 1 request; more only if there are keys of longer
     /// names.
-    pub(crate) async fn owner(&self, op: &'static str, key: &str) -> Result<Option<KeyValue>> {
-        let kv_client = self.kv_client.clone().named(op).until(Deadline::after(self.kv_client.request_timeout()));
+    pub(crate) async fn owner(&self, op: &'static str, key: &str, deadline: Deadline) -> Result<Option<KeyValue>> {
+        let kv_client = self.kv_client.clone().named(op).until(deadline);
         loop {
             match queue::first(&kv_client, &format!("{key}/")).await {
                 // The revision of the first read was compacted before the second.
@@ -125,9 +135,7 @@ impl ContenderQueue {
             let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
             kv_client.transport().expired(error.with_detail("this client is still releasing it"))
         })?;
-        let first = Range::prefix(queue.as_str()).order(Order::OldestCreated).limit(1).keys_only();
-        let found = kv_client.list(first).await.map_err(|error| error.or_key(request.key))?.kvs;
-        if queue::extreme(&kv_client, &queue, found, 0, i64::MAX, Order::OldestCreated).await?.is_some() {
+        if queue::is_taken(&kv_client, &queue, request.mode).await.map_err(|error| error.or_key(request.key))? {
             return Ok(None);
         }
         let (mut entry, entered) = self.enter(request).await?;
@@ -160,7 +168,7 @@ impl ContenderQueue {
     async fn enter_once(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, Entered)> {
         let session = self.sessions.join(request.ttl, request.op, request.deadline).await;
         let session = session.map_err(|error| error.or_key(request.key))?;
-        let mut entry = QueueEntry::new(self.clone(), request.key, session);
+        let mut entry = QueueEntry::new(self.clone(), request, session);
         let entered = entry.enter(request).await?;
         Ok((entry, entered))
     }

@@ -21,7 +21,7 @@
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::contender::AcquireRequest;
+use crate::contender::{AcquireRequest, Mode};
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease::Ttl;
@@ -120,7 +120,7 @@ impl Client {
     pub async fn try_campaign(&self, key: &str, identity: &str, ttl: Duration) -> Result<Option<Leadership>> {
         let candidate = self.candidate("election.try_campaign", key, identity, ttl)?;
         let request = candidate.request(Deadline::after(self.kv_client().request_timeout()), None);
-        let owner = self.contenders().try_acquire(request).await?;
+        let owner = self.contender_queue().try_acquire(request).await?;
         Ok(owner.map(|owner| Leadership::new(self.clone(), owner, identity)))
     }
 
@@ -152,13 +152,22 @@ struct Candidate {
 impl Candidate {
     /// Performs [`Client::campaign`]. Calls `places` with the number of candidates ahead in the queue.
     async fn campaign(&self, client: &Client, places: Option<&(dyn Fn(u64) + Sync)>) -> Result<Leadership> {
-        let owner = client.contenders().acquire(self.request(Deadline::of_caller(), places)).await?;
+        let owner = client.contender_queue().acquire(self.request(Deadline::of_caller(), places)).await?;
         Ok(Leadership::new(client.clone(), owner, &self.identity))
     }
 
     fn request<'a>(&'a self, deadline: Deadline, places: Option<&'a (dyn Fn(u64) + Sync)>) -> AcquireRequest<'a> {
         let Self { op, key, identity, ttl } = self;
-        AcquireRequest { op, kind: Kind::Leadership, key, value: identity.as_bytes(), ttl: *ttl, deadline, places }
+        AcquireRequest {
+            op,
+            kind: Kind::Leadership,
+            mode: Mode::Exclusive,
+            key,
+            value: identity.as_bytes(),
+            ttl: *ttl,
+            deadline,
+            places,
+        }
     }
 }
 

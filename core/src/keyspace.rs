@@ -12,6 +12,10 @@ pub(crate) const DEFAULT_PREFIX: &str = "/go-core";
 /// The maximum length of a name (of a lock, an election, a service) in bytes.
 pub(crate) const MAX_NAME: usize = 1024;
 
+/// What the last segment begins with in the key of a contender that shares its lock. Other clients begin it with a hex
+/// digit.
+pub(crate) const SHARED_MARK: &str = "~";
+
 /// The prefix of all keys of a client. Clones share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Keyspace {
@@ -69,6 +73,11 @@ impl Keyspace {
     /// transactions.
     pub(crate) fn session(&self, lease: i64) -> String {
         self.key([".gocore", "sessions", &format!("{lease:x}")])
+    }
+
+    /// The key of the record of a job's last run.
+    pub(crate) fn job(&self, name: &str) -> String {
+        self.key([".gocore", "jobs", name])
     }
 
     /// A key below the client's prefix, so that the user may read it, which nobody writes. Reading it tests the

@@ -22,7 +22,8 @@
 //!
 //! # Where to find what
 //! - [`Client`], [`ClientConfig`]: connecting and closing
-//! - [`lock`](mod@lock): locks; [`election`]: campaigning, leading and observing
+//! - [`lock`](mod@lock): locks and semaphores; [`lock::job`]: jobs that start once in a period
+//! - [`election`]: campaigning, leading and observing
 //! - [`registry`]: registering instances of services; [`discovery`]: finding them
 //! - [`config`]: configuration documents in etcd or in a file, and the [manager](config::Manager) that merges them into
 //!   a program's settings
@@ -104,6 +105,7 @@ pub use client_config::{ClientConfig, Pem, TlsConfig};
 pub use config::Manager as ConfigManager;
 pub use config::{ConfigChange, ConfigSourceOptions, ConfigWatch, Document};
 pub use config::{EtcdSource, FileSource, Source, SourceWatch};
+pub use contender::{Contender, ContenderKind};
 pub use descriptor::Descriptor;
 pub use discovery::{Instances, PickOptions, Problem, ServiceView, ViewChanges, ViewOptions};
 pub use discovery::{ServiceCall, ServiceEvent, ServiceEventKind, ServiceWatch};
@@ -113,7 +115,8 @@ pub use etcd_client;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
 pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
 pub use lease_handle::{Lease, LeaseInfo, Leases};
-pub use lock::Lock;
+pub use lock::job::{Job, JobState, OnceOptions, Run};
+pub use lock::{Lock, LockOptions};
 pub use loss_reason::LossReason;
 pub use monitoring::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 pub use range::{Order, Range};
@@ -133,6 +136,7 @@ mod documents {
         Configuration "../../docs/configuration.md"
         Deployment "../../docs/deployment.md"
         Elections "../../docs/elections.md"
+        Jobs "../../docs/jobs.md"
         Keys "../../docs/keys.md"
         Locks "../../docs/locks.md"
         Rust "../../docs/rust.md"

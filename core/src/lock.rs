@@ -1,5 +1,7 @@
 //! Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
 //!
+//! With [`LockOptions`], readers or a limited number of holders share a lock. The plain lock is then the writer.
+//!
 //! # Guarantees
 //! A lock is reported as lost before the server can give it to the next contender, if clocks run at nearly the same
 //! rate and the server keeps its leases. `docs/guarantees.md` in the repository gives the exact conditions. Even if
@@ -13,7 +15,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::contender::{AcquireRequest, Owner};
+use crate::contender::{AcquireRequest, Mode, Owner};
 use crate::error::Result;
 use crate::key_value::PutOptions;
 use crate::keyspace;
@@ -23,8 +25,55 @@ use crate::monitoring::Kind;
 use crate::time::Deadline;
 use crate::txn::Guard;
 
+mod contenders;
+pub mod job;
+
 /// The TTL of a lock if the caller gives none: long enough for a network failure to pass, short enough to wait for.
 pub const DEFAULT_LOCK_TTL: Duration = Duration::from_secs(30);
+
+/// With whom a lock is shared, for [`Client::lock_with`]. The default is the plain, exclusive lock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[must_use]
+pub struct LockOptions {
+    shared: bool,
+    limit: Option<u32>,
+}
+
+impl LockOptions {
+    /// The options of an exclusive lock.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Whether to hold the lock as a reader, together with any number of other readers.
+    pub fn shared(mut self, shared: bool) -> Self {
+        self.shared = shared;
+        self
+    }
+
+    /// Holds the lock once fewer than `limit` others are ahead, with or without [`shared`](Self::shared). If all use
+    /// the same limit, there are never more holders than that. 1 is the exclusive lock, and 0 is refused.
+    pub fn limit(mut self, limit: impl Into<Option<u32>>) -> Self {
+        self.limit = limit.into();
+        self
+    }
+}
+
+/// The checked arguments of an acquisition.
+struct LockRequest {
+    op: &'static str,
+    key: String,
+    ttl: Ttl,
+    mode: Mode,
+    value: Vec<u8>,
+}
+
+impl LockRequest {
+    fn until(&self, deadline: Deadline) -> AcquireRequest<'_> {
+        let Self { op, key, ttl, mode, value } = self;
+        AcquireRequest { op, kind: Kind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, places: None }
+    }
+}
 
 impl Client {
     /// Waits for the lock `key` and acquires it. Waiters acquire it in order of arrival; each watches one predecessor.
@@ -64,24 +113,51 @@ impl Client {
     /// # }
     /// ```
     pub async fn lock(&self, key: &str, ttl: Duration) -> Result<Lock> {
-        self.locking(key, ttl)?.await
+        self.lock_with(key, ttl, LockOptions::new()).await
     }
 
-    /// [`Client::lock`] in two steps: the arguments are checked before it returns, and the future sends the requests.
+    /// As [`Client::lock`], for a reader or for one of a limited number of holders.
+    ///
+    /// All contenders of a lock are in one queue. Nobody passes an exclusive contender, so writers do not starve. For
+    /// the same reason, a holder that asks for the lock a second time may wait for itself.
+    ///
+    /// It costs as much as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and a release
+    /// wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one reads it.
+    ///
+    /// # Errors
+    /// Those of [`Client::lock`]. InvalidArgument if the limit is 0.
+    ///
+    /// # Cancel safety
+    /// That of [`Client::lock`].
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// use std::time::Duration;
+    /// use gocore_etcd_core::LockOptions;
+    ///
+    /// let permit = client.lock_with("exports", Duration::from_secs(10), LockOptions::new().limit(3)).await?;
+    /// permit.unlock().await
+    /// # }
+    /// ```
+    pub async fn lock_with(&self, key: &str, ttl: Duration, options: LockOptions) -> Result<Lock> {
+        self.locking(key, ttl, options)?.await
+    }
+
+    /// [`Client::lock_with`] in two steps: the arguments are checked before it returns, and the future sends the
+    /// requests.
     pub(crate) fn locking(
         &self,
         key: &str,
         ttl: Duration,
+        options: LockOptions,
     ) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
-        let op = "lock.acquire";
-        let (key, ttl) = self.lock_arguments(op, key, ttl)?;
+        let request = self.lock_request("lock.acquire", key, ttl, options)?;
         let client = self.clone();
         // Boxed because the future is large, and callers move it.
         Ok(Box::pin(async move {
-            let deadline = Deadline::of_caller();
-            let request = AcquireRequest { op, kind: Kind::Lock, key: &key, value: b"", ttl, deadline, places: None };
-            let owner = client.contenders().acquire(request).await?;
-            Ok(Lock { owner, _client: client })
+            let owner = client.contender_queue().acquire(request.until(Deadline::of_caller())).await?;
+            Ok(Lock::new(owner, client))
         }))
     }
 
@@ -105,19 +181,29 @@ impl Client {
     /// # Cancel safety
     /// As for [`Client::lock`].
     pub async fn try_lock(&self, key: &str, ttl: Duration) -> Result<Option<Lock>> {
-        let op = "lock.try_acquire";
-        let (key, ttl) = self.lock_arguments(op, key, ttl)?;
-        let deadline = Deadline::after(self.kv_client().request_timeout());
-        let request = AcquireRequest { op, kind: Kind::Lock, key: &key, value: b"", ttl, deadline, places: None };
-        let owner = self.contenders().try_acquire(request).await?;
-        Ok(owner.map(|owner| Lock { owner, _client: self.clone() }))
+        self.try_lock_with(key, ttl, LockOptions::new()).await
     }
 
-    fn lock_arguments(&self, op: &'static str, key: &str, ttl: Duration) -> Result<(String, Ttl)> {
+    /// As [`Client::try_lock`], with the options of [`Client::lock_with`]. Returns None if that call would have to wait.
+    ///
+    /// # Errors
+    /// Those of [`Client::try_lock`]. InvalidArgument if the limit is 0.
+    ///
+    /// # Cancel safety
+    /// As for [`Client::lock`].
+    pub async fn try_lock_with(&self, key: &str, ttl: Duration, options: LockOptions) -> Result<Option<Lock>> {
+        let request = self.lock_request("lock.try_acquire", key, ttl, options)?;
+        let deadline = Deadline::after(self.kv_client().request_timeout());
+        let owner = self.contender_queue().try_acquire(request.until(deadline)).await?;
+        Ok(owner.map(|owner| Lock::new(owner, self.clone())))
+    }
+
+    fn lock_request(&self, op: &'static str, key: &str, ttl: Duration, options: LockOptions) -> Result<LockRequest> {
         let name = keyspace::name(op, "key", key)?;
         let ttl = Ttl::new(op, ttl, DEFAULT_LOCK_TTL)?;
+        let mode = Mode::new(op, options.shared, options.limit)?;
         self.check_open(op)?;
-        Ok((self.keyspace().lock(name), ttl))
+        Ok(LockRequest { op, key: self.keyspace().lock(name), ttl, mode, value: mode.value() })
     }
 }
 
@@ -131,6 +217,14 @@ pub struct Lock {
 }
 
 impl Lock {
+    pub(crate) fn new(owner: Owner, client: Client) -> Self {
+        Self { owner, _client: client }
+    }
+
+    pub(crate) fn owner(&self) -> &Owner {
+        &self.owner
+    }
+
     /// The full key of the lock, `{prefix}/locks/{key}`, without the part that identifies the contender.
     pub fn key(&self) -> &str {
         self.owner.key()
@@ -138,6 +232,9 @@ impl Lock {
 
     /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
     /// backup. Pass it to systems that can refuse a lower one.
+    ///
+    /// Holders of a shared lock have different tokens, in order of arrival, and all of them are valid. Each is higher
+    /// than the token of every earlier exclusive owner, and lower than that of every later one.
     pub fn token(&self) -> i64 {
         self.owner.token()
     }

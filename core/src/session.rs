@@ -34,11 +34,13 @@ use crate::watch::{Update, Watches};
 
 mod deletion;
 mod names;
+mod process;
 mod sessions;
 
 pub(crate) use self::deletion::delete_created_until;
 pub(crate) use self::names::Name;
 use self::names::Names;
+pub(crate) use self::process::{LAST_SECOND, Process};
 pub(crate) use self::sessions::Sessions;
 
 #[derive(Debug)]
@@ -183,7 +185,7 @@ impl Session {
         Error::new(ErrorKind::Lost, op).with_key(key).with_detail(format!("the session is lost: {why}"))
     }
 
-    /// Returns a name below `queue` (with its trailing slash) that no other contender of this session uses.
+    /// Returns a name to append to `queue` that no other contender of this session uses.
     pub(crate) fn claim_name(&self, queue: &str) -> Name {
         Names::claim(&self.0.names, queue)
     }

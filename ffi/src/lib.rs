@@ -11,7 +11,7 @@
 //! - [`entry`], [`range`], [`kv`], [`txn`], [`txn_result`], [`kv_callbacks`], [`pages`], [`previous`], [`watch`],
 //!   [`watch_update`]
 //! - [`loss`], [`lease`], [`lease_callbacks`], [`leases`]
-//! - [`lock`], [`lock_callbacks`]
+//! - [`lock`], [`lock_callbacks`], [`contenders`], [`job`], [`job_listing`]
 //! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`]
 //! - [`discovery`], [`service_listing`], [`service_event`], [`service_view`], [`service_pick`]
 //! - [`config_source`], [`config_change`], [`config_source_callbacks`], [`config_version`], [`config_history`]
@@ -84,6 +84,12 @@ pub mod leases;
 pub mod lock;
 
 pub mod lock_callbacks;
+
+pub mod contenders;
+
+pub mod job;
+
+pub mod job_listing;
 
 pub mod descriptor;
 

@@ -2,6 +2,9 @@
 //!
 //! Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
 //!
+//! With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is
+//! then the writer. All are in one queue, and nobody passes a writer.
+//!
 //! A lock is reported as lost before the server can give it to the next contender. This holds while clocks run at the
 //! same rate within the margin (2 % of the TTL, at least 50 ms, at most 500 ms) and the server keeps its leases: no
 //! revoke, delete or restore by hand, and etcd 3.4.38, 3.5.23, 3.6.5 or newer. Beyond these conditions the fencing
@@ -15,8 +18,8 @@ use std::ffi::{c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, checked_lock, or_key};
-use gocore_etcd_core::{ErrorKind, Lock, Result};
+use gocore_etcd_core::bridge::{ForkGuarded, checked_lock, invalid, or_key};
+use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::args::{Handle, Input, cancel_token, flag, handle, input, limit, milliseconds, must_be_zero, text};
 use crate::cancel::gocore_etcd_cancel_token;
@@ -42,6 +45,13 @@ pub struct gocore_etcd_lock_options {
     pub once: i32,
     /// Must be zero.
     pub reserved: i32,
+    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more holders
+    /// than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3.
+    pub limit: i64,
+    /// 1: hold the lock as a reader, together with other readers. Since 0.3.
+    pub shared: i32,
+    /// Must be zero.
+    pub reserved_2: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
@@ -64,7 +74,12 @@ impl Handle for gocore_etcd_lock {
 
 impl gocore_etcd_lock {
     pub(crate) fn new(lock: Lock, client: Arc<ClientShared>) -> Self {
-        Self(OwnedHandle::new(Arc::new(lock), client))
+        Self::sharing(Arc::new(lock), client)
+    }
+
+    /// A handle of a lock that a run holds too.
+    pub(crate) fn sharing(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
+        Self(OwnedHandle::new(lock, client))
     }
 }
 
@@ -73,21 +88,28 @@ pub(crate) struct LockRequest {
     pub(crate) key: String,
     ttl: Duration,
     once: bool,
+    sharing: LockOptions,
 }
 
 impl LockRequest {
     pub(crate) fn read(op: &'static str, key: *const c_char, options: *const gocore_etcd_lock_options) -> Result<Self> {
         let key = text(op, "key", key)?.to_owned();
-        let (ttl_ms, once) = match input(op, "options", options)? {
-            Some(options) => (options.ttl_ms, read_once(op, options.once, options.reserved)?),
-            None => (0, false),
+        let Some(options) = input(op, "options", options)? else {
+            return Ok(Self { key, ttl: Duration::ZERO, once: false, sharing: LockOptions::new() });
         };
-        Ok(Self { key, ttl: milliseconds(op, "options.ttl_ms", ttl_ms)?, once })
+        let once = read_once(op, options.once, options.reserved)?;
+        must_be_zero(op, "options.reserved_2", options.reserved_2)?;
+        let limit = u32::try_from(options.limit).map_err(|_| {
+            invalid(op, "options.limit", format!("{} is out of range: 0 to {}", options.limit, u32::MAX))
+        })?;
+        let sharing =
+            LockOptions::new().shared(flag(op, "options.shared", options.shared)?).limit((limit > 0).then_some(limit));
+        Ok(Self { key, ttl: milliseconds(op, "options.ttl_ms", options.ttl_ms)?, once, sharing })
     }
 
     /// Checks the name and prepares the requests.
     pub(crate) fn acquire(&self, op: &'static str, client: &ClientShared) -> Result<Request<Lock>> {
-        let waiting = checked_lock(&client.client, &self.key, self.ttl)?;
+        let waiting = checked_lock(&client.client, &self.key, self.ttl, self.sharing)?;
         Ok(losable::acquisition(op, self.once, waiting, self.try_acquire(client)))
     }
 
@@ -95,8 +117,8 @@ impl LockRequest {
         &self,
         client: &ClientShared,
     ) -> impl Future<Output = Result<Option<Lock>>> + Send + 'static + use<> {
-        let (caller, key, ttl) = (client.client.clone(), self.key.clone(), self.ttl);
-        async move { caller.try_lock(&key, ttl).await }
+        let (caller, key, ttl, sharing) = (client.client.clone(), self.key.clone(), self.ttl, self.sharing);
+        async move { caller.try_lock_with(&key, ttl, sharing).await }
     }
 }
 
@@ -138,9 +160,9 @@ pub extern "C" fn gocore_etcd_lock_acquire(
     })
 }
 
-/// Acquires the lock `key` if nobody holds it or waits for it. Never delays a waiter.
+/// Acquires the lock `key` if that needs no waiting. Never delays a waiter.
 ///
-/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if somebody does. This is not an error: `*err` and `*lock` stay NULL.
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL.
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
@@ -178,7 +200,8 @@ pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const 
 }
 
 /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
-/// backup. Pass it to systems that can refuse a lower one.
+/// backup. Pass it to systems that can refuse a lower one. Holders of a shared lock have different tokens, in order
+/// of arrival, and all of them are valid.
 ///
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]

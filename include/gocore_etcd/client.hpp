@@ -7,6 +7,7 @@
 #include "discovery.hpp"
 #include "election.hpp"
 #include "error.hpp"
+#include "job.hpp"
 #include "kv.hpp"
 #include "lease.hpp"
 #include "lock.hpp"
@@ -39,6 +40,8 @@ inline void end(gocore_etcd_client *client) noexcept
 class [[nodiscard]] Client : public WithKv<Client>,
                              public WithLeases<Client>,
                              public WithLocks<Client>,
+                             public WithContenders<Client>,
+                             public WithJobs<Client>,
                              public WithElections<Client>,
                              public WithRegistry<Client>,
                              public WithDiscovery<Client>,

@@ -18,6 +18,11 @@ struct LockOptions {
     Timeout timeout = {};
     /// Ends the waiting early. try_lock ignores it, because it does not wait for others.
     const CancelToken *cancel = nullptr;
+    /// Whether to hold the lock as a reader, together with other readers. The plain lock is the writer.
+    bool shared = false;
+    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+    /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1.
+    int64_t limit = 0;
 };
 
 /// A held lock. The destructor releases it in the background.
@@ -32,7 +37,7 @@ public:
     /// The full key in etcd, for Kv; lives as long as the lock. Client::lock takes the key below the prefix.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_lock_key(handle_.get())); }
     /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
-    /// backup.
+    /// backup. Holders of a shared lock have different tokens, in order of arrival, and all of them are valid.
     int64_t token() const noexcept { return gocore_etcd_lock_token(handle_.get()); }
     /// Whether the lock is held. This is a wait-free read. Once false, it stays false.
     bool is_held() const noexcept { return gocore_etcd_lock_is_held(handle_.get()); }
@@ -89,6 +94,8 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_lock_options plain(const LockOptions &opt
     gocore_etcd_lock_options plain = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     plain.ttl_ms = options.ttl.count();
     plain.once = options.timeout.is_single_try() ? 1 : 0;
+    plain.shared = options.shared ? 1 : 0;
+    plain.limit = options.limit;
     return plain;
 }
 
@@ -116,7 +123,7 @@ public:
                                  detail::handle_of(options.cancel), &lock, detail::Slot(error));
         return detail::taken_as<Lock>(lock);
     }
-    /// Acquires a lock if nobody holds it or waits for it. Empty if somebody does, and on an error.
+    /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
                                                Error &error) const noexcept
     {

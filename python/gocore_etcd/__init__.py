@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ._calls.election import Observer
     from ._config import Pem, TlsConfig
     from ._config_source import ConfigChange, ConfigVersion
+    from ._contender import Contender
     from ._discovery import Instances, Problem, ServiceEvent, ServiceEventType
     from ._election import AGAIN, Again, CandidacyState, Leader, Leading, Lost, Resigned, Waiting
     from ._errors import (
@@ -49,6 +50,7 @@ if TYPE_CHECKING:
         WrongContextError,
     )
     from ._handlers import Subscription
+    from ._job import Job
     from ._leases import LeaseInfo
     from ._loss import LossReason
     from ._native import VERSION as __version__  # noqa: N811
@@ -74,6 +76,7 @@ if TYPE_CHECKING:
     from .config_source import ConfigSource, FileSource
     from .discovery import ServiceView
     from .election import Leadership, Observation
+    from .job import Run
     from .kv import Kv
     from .lease import Lease
     from .leases import Leases
@@ -101,6 +104,7 @@ __all__ = [
     "ConfigVersion",
     "ConflictError",
     "Connected",
+    "Contender",
     "DeadlineExceededError",
     "Default",
     "Delete",
@@ -114,6 +118,7 @@ __all__ = [
     "Instances",
     "InternalError",
     "InvalidArgumentError",
+    "Job",
     "Key",
     "KeyValue",
     "Kv",
@@ -149,6 +154,7 @@ __all__ = [
     "RegistrationState",
     "Resigned",
     "ResourceExhaustedError",
+    "Run",
     "Seconds",
     "ServiceEvent",
     "ServiceEventType",
@@ -174,9 +180,11 @@ _PLACES = {
     "_calls.election": "Observer",
     "_config": "Pem TlsConfig",
     "_config_source": "ConfigChange ConfigVersion",
+    "_contender": "Contender",
     "_discovery": "Instances Problem ServiceEvent ServiceEventType",
     "_election": "AGAIN Again CandidacyState Leader Leading Lost Resigned Waiting",
     "_handlers": "Subscription",
+    "_job": "Job",
     "_leases": "LeaseInfo",
     "_loss": "LossReason",
     "_native": "Changes Connected Delete DeleteWithPrev Document Guard KeyValue Put PutWithPrev Snapshot",
@@ -190,6 +198,7 @@ _PLACES = {
     "config_source": "ConfigSource FileSource",
     "discovery": "ServiceView",
     "election": "Leadership Observation",
+    "job": "Run",
     "kv": "Kv",
     "lease": "Lease",
     "leases": "Leases",

@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Any
 __all__ = [
     "config",
     "config_source",
+    "contender",
     "discovery",
     "election",
     "health_check",
+    "job",
     "kv",
     "leases",
     "registry",
@@ -24,9 +26,11 @@ __all__ = [
 if TYPE_CHECKING:
     from . import _config as config
     from . import _config_source as config_source
+    from . import _contender as contender
     from . import _discovery as discovery
     from . import _election as election
     from . import _health_check as health_check
+    from . import _job as job
     from . import _registry as registry
     from . import _service_call as service_call
     from . import _txn as txn
@@ -46,9 +50,11 @@ else:
 
     config = _Module("_config")
     config_source = _Module("_config_source")
+    contender = _Module("_contender")
     discovery = _Module("_discovery")
     election = _Module("_election")
     health_check = _Module("_health_check")
+    job = _Module("_job")
     registry = _Module("_registry")
     service_call = _Module("_service_call")
     txn = _Module("_txn")

@@ -34,7 +34,7 @@ class Releasable(ReleasableBase):
     ) -> None:
         if not self._is_inherited():
             with self._leaving(error) as timeout:
-                run_sync(self._release(timeout))
+                run_sync(self._release_after(error, timeout))
 
 
 class Losable(LosableBase, Releasable):

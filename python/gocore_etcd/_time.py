@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 import math
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from time import monotonic_ns
 from typing import Final, TypeAlias
 
@@ -13,6 +13,8 @@ from ._errors import invalid
 NANOSECONDS: Final = 1_000_000_000
 MAX_NANOSECONDS: Final = 2**63 - 1
 DEFAULT_LIMIT: Final = -1
+EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+LAST_SECOND: Final = 253_402_300_799
 
 
 class Default(enum.Enum):
@@ -48,6 +50,25 @@ def nanoseconds(op: str, argument: str, value: Seconds) -> int:
         raise invalid(op, argument, f"{value!r} is too long; None is no limit" if argument != "ttl" else "is too long")
     # Rounded up, so that no positive duration becomes 0.
     return math.ceil(seconds * NANOSECONDS)
+
+
+def unix_millis(op: str, argument: str, value: datetime | float) -> int:
+    """Convert a datetime with a time zone, or seconds since 1970, to milliseconds since 1970."""
+    if isinstance(value, datetime):
+        if value.utcoffset() is None:
+            raise invalid(op, argument, "must have a time zone, so that all hosts mean the same time")
+        value = (value - EPOCH).total_seconds()
+    elif not isinstance(value, int | float) or isinstance(value, bool):
+        raise TypeError(f"{argument} must be a datetime or seconds since 1970, not {type(value).__name__}")
+    if not 0 <= value <= LAST_SECOND:
+        raise invalid(op, argument, "must be in the years 1970 to 9999")
+    # A float may be just below the millisecond that it stands for.
+    return round(value * 1_000_000) // 1000
+
+
+def from_unix_millis(millis: int) -> datetime:
+    """Convert milliseconds since 1970 to a datetime in UTC."""
+    return EPOCH + timedelta(milliseconds=millis)
 
 
 def limit(op: str, timeout: Timeout) -> int | None:

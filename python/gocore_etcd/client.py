@@ -13,6 +13,7 @@ from .candidacy import WithCandidacies
 from .config_source import WithConfigSources
 from .discovery import WithDiscovery
 from .election import WithElections
+from .job import WithJobs
 from .lease import WithLeases
 from .lock import WithLocks
 from .registry import WithRegistry
@@ -23,7 +24,9 @@ if TYPE_CHECKING:
     from .kv import Kv
 
 
-class Client(WithLeases, WithLocks, WithElections, WithCandidacies, WithRegistry, WithDiscovery, WithConfigSources):
+class Client(
+    WithLeases, WithLocks, WithJobs, WithElections, WithCandidacies, WithRegistry, WithDiscovery, WithConfigSources
+):
     """A client of an etcd cluster, for blocking calls from any number of threads.
 
     It connects at once, and reads a key inside its own prefix to prove that the connection works.

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from ._call import run_sync
 from ._calls import lock as calls
 from ._calls.client import ClientBase
 from ._releasable import Owned
 from ._time import DEFAULT, Seconds, Timeout
+
+if TYPE_CHECKING:
+    from ._contender import Contender
 
 
 class Lock(calls.LockBase, Owned):
@@ -36,7 +41,9 @@ class Lock(calls.LockBase, Owned):
 class WithLocks(ClientBase):
     """The methods of a client that acquire locks."""
 
-    def lock(self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT) -> Lock:
+    def lock(
+        self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT, shared: bool = False, limit: int | None = None
+    ) -> Lock:
         """Wait for a lock and acquire it. Waiters acquire it in order of arrival.
 
         >>> lock = client.lock("jobs/report", ttl=10, timeout=30)
@@ -51,6 +58,10 @@ class WithLocks(ClientBase):
                 grants counts.
             timeout: how long to wait for other owners, in seconds; no limit by default, 0 for a single attempt. Each
                 single request also has the client's ``request_timeout``.
+            shared: hold the lock as a reader, together with any number of other readers. The plain lock is the writer,
+                and nobody passes a waiting writer.
+            limit: hold the lock once fewer than this many others are ahead. If all use the same limit, there are never
+                more holders than that. 1 is the plain lock.
 
         Raises:
             DeadlineExceededError: others held the lock until the limit.
@@ -60,10 +71,12 @@ class WithLocks(ClientBase):
         Threads exclude each other as machines do. Ctrl-C ends the wait and leaves the queue.
 
         """
-        return run_sync(calls.acquire(self, Lock, key, ttl, timeout))
+        return run_sync(calls.acquire(self, Lock, key, ttl, timeout, shared=shared, holders=limit))
 
-    def try_lock(self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT) -> Lock | None:
-        """Acquire a lock if nobody holds it or waits for it, else return None.
+    def try_lock(
+        self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT, shared: bool = False, limit: int | None = None
+    ) -> Lock | None:
+        """Acquire a lock if that needs no waiting, else return None.
 
         >>> lock = client.try_lock("jobs/report")
         >>> client.try_lock("jobs/report") is None
@@ -74,6 +87,20 @@ class WithLocks(ClientBase):
             key: as in :meth:`lock`.
             ttl: as in :meth:`lock`.
             timeout: how long the requests may take, in seconds; by default each has the client's ``request_timeout``.
+            shared: as in :meth:`lock`.
+            limit: as in :meth:`lock`.
 
         """
-        return run_sync(calls.try_acquire(self, Lock, key, ttl, timeout))
+        return run_sync(calls.try_acquire(self, Lock, key, ttl, timeout, shared=shared, holders=limit))
+
+    def contenders(self, name: str, *, timeout: Timeout = DEFAULT) -> list[Contender]:
+        """Return who holds the lock ``name`` or leads the election ``name``, and who waits, in order of arrival.
+
+        >>> with client.lock("exports", limit=3):
+        ...     [(each.holds, each.limit) for each in client.contenders("exports")]
+        [(True, 3)]
+
+        If both exist, the contenders of the lock come first. If the user may read only locks or only elections, those
+        are listed.
+        """
+        return run_sync(calls.contenders(self, name, timeout))

@@ -17,7 +17,7 @@
 //! - [`releasable`]: what a client holds until it is released; [`losable`]: the methods that locks, leaderships and
 //!   leases share
 //! - [`client`], [`kv`], [`watch`], [`lease`], [`leases`], [`lock`], [`election`], [`leadership`], [`candidacy`],
-//!   [`registry`], [`discovery`], [`service_view`]: the capabilities
+//!   [`job`], [`registry`], [`discovery`], [`service_view`]: the capabilities
 //! - [`values`]: keys and changes; [`descriptor`]: a service instance
 //! - [`config_source`]: where configurations are stored; [`document`]: their content; [`config_manager`]: the
 //!   configuration of a program
@@ -42,6 +42,7 @@ mod error;
 mod event_stream;
 mod health_check;
 mod interpreter_gate;
+mod job;
 mod kv;
 mod kv_view;
 mod leadership;
@@ -102,7 +103,9 @@ mod _native {
     #[pymodule_export]
     use crate::leases::{leases_grant, leases_renew, leases_revoke, leases_time_to_live};
     #[pymodule_export]
-    use crate::lock::{Lock, lock_acquire, lock_try_acquire};
+    use crate::job::{Run, job_list, job_once};
+    #[pymodule_export]
+    use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
     #[pymodule_export]
     use crate::log::Log;
     #[pymodule_export]

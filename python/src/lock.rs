@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::{Client as CoreClient, Lock as CoreLock};
+use gocore_etcd_core::bridge::unix_millis;
+use gocore_etcd_core::{Client as CoreClient, Contender, ContenderKind, Lock as CoreLock, LockOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -26,7 +27,7 @@ impl Lock {
 
 owned_methods! { Lock, "lock", is_held, unlock as "lock.unlock", {} }
 
-/// Starts waiting for a lock; the answer is a `Lock`.
+/// Starts waiting for a lock; the answer is a `Lock`. `sharing` is (shared, limit).
 #[pyfunction]
 pub(crate) fn lock_acquire(
     py: Python<'_>,
@@ -34,18 +35,20 @@ pub(crate) fn lock_acquire(
     limit: Option<i64>,
     key: &str,
     ttl: u64,
+    sharing: (bool, Option<u32>),
 ) -> PyResult<Operation> {
     let op = "lock.acquire";
     let call = Call::read(op, limit).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
+    let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
-        let acquire = |client: CoreClient| async move { client.lock(&key, ttl).await };
+        let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await };
         client.begin(call, acquire, |py, lock| Lock::new(owner, lock).into_py_any(py))
     })
 }
 
-/// Starts trying to acquire a lock; the answer is a `Lock`, or None if somebody holds it or waits for it.
+/// Starts trying to acquire a lock; the answer is a `Lock`, or None if it would have to wait.
 #[pyfunction]
 pub(crate) fn lock_try_acquire(
     py: Python<'_>,
@@ -53,13 +56,31 @@ pub(crate) fn lock_try_acquire(
     limit: Option<i64>,
     key: &str,
     ttl: u64,
+    sharing: (bool, Option<u32>),
 ) -> PyResult<Operation> {
     let op = "lock.try_acquire";
     let call = Call::read(op, limit).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
+    let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
-        let acquire = |client: CoreClient| async move { client.try_lock(&key, ttl).await };
+        let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
         client.begin(call, acquire, |py, lock| lock.map(|lock| Lock::new(owner, lock)).into_py_any(py))
+    })
+}
+
+/// Starts listing the contenders of a lock or election; the answer is a list with the fields of each `Contender`.
+#[pyfunction]
+pub(crate) fn contenders_list(py: Python<'_>, client: &Client, limit: Option<i64>, name: &str) -> PyResult<Operation> {
+    let op = "contenders.list";
+    let (call, name) = (Call::read(op, limit).with_key(name.as_bytes()), name.to_owned());
+    let fields = |contender: Contender| {
+        let Contender { kind, holds, shared, limit, identity, token, lease, host, program, pid, since, .. } = contender;
+        let kind = if kind == ContenderKind::Election { "election" } else { "lock" };
+        (kind, holds, shared, limit, identity, token, lease, host, program, pid, since.map(unix_millis))
+    };
+    enter(py, op, || {
+        let list = |client: CoreClient| async move { client.contenders(&name).await };
+        client.begin(call, list, move |py, found| found.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py))
     })
 }

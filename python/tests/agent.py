@@ -42,9 +42,9 @@ class Agent(Elections, Services, Configuration):
             failed(what, error)
         self.closed = what == "close"
 
-    def do_lock(self, key="", ttl_ms=0):
+    def do_lock(self, key="", ttl_ms=0, shared=0):
         say("waiting", key=key)
-        self._acquired((yield self.client.lock(key, ttl_ms / 1000)))
+        self._acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
 
     def do_is_held(self):
         say("held", held=self.held is not None and self.held.is_held(), at_ns=now())

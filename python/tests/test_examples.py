@@ -82,6 +82,11 @@ def test_lock(start, name):
     assert told[3:] == ["unlocked"]
 
 
+@both("job")
+def test_job(start, name):
+    assert start(name).rest() == ["exporting as one of 1", "finished"]
+
+
 @both("election")
 def test_election(start, name):
     # Leader and observer are connected only by etcd. The leader resigns after a second, which may be too short for the

@@ -1,9 +1,11 @@
 """Locks. What they share with leaderships is in test_held.py."""
 
+import os
+
 import pytest
 
 from driving import each_api
-from gocore_etcd import InvalidArgumentError
+from gocore_etcd import DeadlineExceededError, InvalidArgumentError
 
 
 @each_api
@@ -27,3 +29,18 @@ def test_invalid_arguments_are_refused_by_name(client):
         for take in (client.lock, client.try_lock):
             with pytest.raises(InvalidArgumentError, match="ttl" if key == "k" else "key"):
                 take(key, ttl=ttl)
+    for limit, error in [(0, InvalidArgumentError), (-1, InvalidArgumentError), (2.0, TypeError), (True, TypeError)]:
+        for take in (client.lock, client.try_lock):
+            with pytest.raises(error, match="limit"):
+                take("k", limit=limit)
+
+
+@each_api
+def test_permits_and_readers_share_a_lock_and_are_listed(client, other):
+    with client.lock("k", limit=2) as first, other.try_lock("k", limit=2), client.lock("k", shared=True, timeout=0):
+        assert other.try_lock("k", limit=2) is other.try_lock("k") is None
+        listed = other.contenders("k")
+        assert [(each.kind, each.holds, each.limit) for each in listed] == [("lock", True, n) for n in (2, 2, None)]
+        assert (listed[0].token, listed[0].pid, listed[0].shared) == (first.token, os.getpid(), True)
+    with client.lock("k", limit=1), pytest.raises(DeadlineExceededError):
+        other.lock("k", shared=True, timeout=0.1)

@@ -2,7 +2,6 @@
 
 import contextlib
 import http.client
-import itertools
 import os
 import signal
 import subprocess
@@ -234,19 +233,21 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
     assert worker.returncode == 0
 
 
-def test_a_scheduler_runs_on_one_machine_at_a_time(start, etcd, etcd_client):
-    source = block("recipes.md", "A scheduler that runs on the leader alone")
+def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_client, until):
+    # A period that does not end during the test.
+    source = block("recipes.md", "A scheduler that runs on the leader alone").replace("every=60", "every=1.5e9")
+    source = source.replace(
+        "            leadership.wait", "            print('asked', flush=True)\n            leadership.wait"
+    )
     first = start("scheduler.py", source, "scheduler.py")
-    assert first.stdout.readline() == "the jobs of this minute\n"
+    assert [first.stdout.readline(), first.stdout.readline()] == ["the jobs of this minute\n", "asked\n"]
     second = start("scheduler.py", source, "scheduler.py")
-    assert finish(first) == ""
-    assert second.stdout.readline() == "the jobs of this minute\n"
-    etcd.expire(etcd_client.key("elections", "scheduler"))
-    # The log says so once or twice: the key is gone, and so is the session.
-    said = list(itertools.takewhile(lambda line: line != "the jobs of this minute\n", second.stdout))
-    assert said
-    assert all("lost" in line for line in said)
-    assert finish(second) == ""
+    until(lambda: len(etcd_client.contenders("scheduler")) == 2)
+    finish(first)
+    assert second.stdout.readline() == "asked\n"
+    etcd_client.kv.delete(etcd_client.key(".gocore", "jobs", "each-minute"))
+    assert "the jobs of this minute\n" in second.stdout
+    assert "Traceback" not in finish(second)
 
 
 def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):

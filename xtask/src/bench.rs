@@ -162,6 +162,12 @@ async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Durati
     let row = Row::new("lock + unlock", mine, its).floor("2 puts", floor.median());
     rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
 
+    let sharing = gocore_etcd_core::LockOptions::new();
+    for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
+        let [mine, its] = alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
+        rows.push(Row::new(name, mine, its).beside("our plain lock").aim(Aim::OfPlain(1.2)));
+    }
+
     let mut its = work::plain_campaign(plain, lease);
     let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut its, &mut two_puts, &mut put];
     let [mine, its, floor, scale] = alternate("campaign", time, sides).await?;

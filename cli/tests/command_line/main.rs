@@ -2,6 +2,7 @@
 
 mod check;
 mod config;
+mod jobs;
 mod locks;
 mod reading;
 mod recipes;

@@ -1,4 +1,4 @@
-//! The unit for systemd in docs/recipes.md.
+//! The unit for systemd and the crontab in docs/recipes.md.
 
 use std::fs;
 use std::process::Command;
@@ -45,4 +45,13 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     }
     let code = job.ended().await.code().expect("an exit code");
     assert!(unit.contains(&format!("SuccessExitStatus={code}\n")), "{code}");
+}
+
+#[tokio::test]
+async fn the_line_for_cron_starts_its_command() {
+    let shell = Shell::open().await;
+    let [block] = &blocks_of("docs/recipes.md", "crontab")[..] else { panic!("the page has one crontab") };
+    let (_, command) = block.code.trim().split_once("* gocore-etcd ").expect("a line");
+    let command = command.replace("/opt/billing/report", "echo started");
+    assert_eq!(shell.run(&command.split(' ').collect::<Vec<_>>()).await.out, "started\n");
 }

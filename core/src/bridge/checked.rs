@@ -2,15 +2,18 @@
 //! and get the result later. An error that can be detected without asking etcd (an invalid name or identity, a closed
 //! client) is returned at once.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::client::Client;
+use crate::contender::Contender;
 use crate::descriptor::Descriptor;
 use crate::discovery::Instances;
 use crate::election::Leadership;
 use crate::error::Result;
 use crate::kv::{Kv, Publication, PublishOptions};
-use crate::lock::Lock;
+use crate::lock::job::{Job, OnceOptions, Run};
+use crate::lock::{Lock, LockOptions};
 use crate::range::{self, Range};
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
 use crate::txn::Txn;
@@ -49,7 +52,7 @@ pub fn check_lease(op: &'static str, lease: i64) -> Result<()> {
     range::check_lease(op, lease)
 }
 
-/// [`Client::lock`]. Arguments are checked now; the future does the rest.
+/// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
 ///
 /// # Errors
 /// InvalidArgument, Closed.
@@ -57,8 +60,55 @@ pub fn checked_lock(
     client: &Client,
     key: &str,
     ttl: Duration,
+    options: LockOptions,
 ) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
-    client.locking(key, ttl)
+    client.locking(key, ttl, options)
+}
+
+/// [`Client::contenders`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_contenders(
+    client: &Client,
+    name: &str,
+) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
+    let op = "contenders.list";
+    let (client, name) = (client.clone(), crate::keyspace::name(op, "name", name)?.to_owned());
+    client.check_open(op)?;
+    Ok(async move { client.contenders(&name).await })
+}
+
+/// [`Client::once_with`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_once(
+    client: &Client,
+    name: &str,
+    options: OnceOptions,
+) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
+    client.starting_once(name, options)
+}
+
+/// [`Client::jobs`]. Whether the client is open is checked now; the future does the rest.
+///
+/// # Errors
+/// Closed.
+pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<Job>>> + Send + 'static + use<>> {
+    client.check_open("job.list")?;
+    let client = client.clone();
+    Ok(async move { client.jobs().await })
+}
+
+/// The lock of a run, for a handle of its own.
+pub fn lock_of_run(run: &Run) -> Arc<Lock> {
+    run.shared_lock()
+}
+
+/// A time of a job or contender, as C and Python get it: in milliseconds since 1970.
+pub fn unix_millis(time: std::time::SystemTime) -> i64 {
+    time.duration_since(std::time::UNIX_EPOCH).map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
 
 /// [`Client::campaign`]. Arguments are checked now; the future does the rest.

@@ -35,8 +35,9 @@ mod signal_mask;
 mod thread_sanitizer;
 
 pub use checked::{
-    begun_pause, check_key, check_lease, checked_campaign, checked_discover, checked_lock, checked_range,
-    checked_register, checked_services, checked_txn, checked_update,
+    begun_pause, check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs,
+    checked_lock, checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update,
+    lock_of_run, unix_millis,
 };
 pub use checked::{begun_publication_pause, checked_publication_update, checked_publish};
 pub use event_stream::{EventStream, Taken};

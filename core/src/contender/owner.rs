@@ -215,6 +215,17 @@ impl Owner {
         self.state.give_back();
     }
 
+    /// Ends the ownership and deletes the key in the background, as dropping the owner does.
+    pub(crate) fn release_in_background(&self) {
+        // If it was lost, a later release must still report that. If the mutex is taken, a release is in progress.
+        if self.is_held()
+            && let Ok(mut release) = self.release.try_lock()
+        {
+            self.state.give_back();
+            release.entry = None;
+        }
+    }
+
     /// Releases the lock or leadership. It counts as no longer held as soon as the call begins.
     ///
     /// # Errors

@@ -1,21 +1,25 @@
-//! Finds the first contender in a queue, or the one directly before ours. It does not matter which client wrote the
+//! Finds the first contender in a queue, or those that we must wait for. It does not matter which client wrote the
 //! keys.
 
+use super::Mode;
 use crate::error::Result;
 use crate::key_value::KeyValue;
 use crate::keyspace::only_segment;
 use crate::kv_client::KvClient;
 use crate::range::{Order, Range};
+use crate::transport::CallKind;
+use crate::txn::{Op, OpResult, Txn};
 
 /// The first contender, with its value.
 pub(super) async fn first(kv_client: &KvClient, queue: &str) -> Result<Option<KeyValue>> {
-    let found = kv_client.list(Range::prefix(queue).order(Order::OldestCreated).limit(1)).await?;
+    let mut found = kv_client.list(Range::prefix(queue).order(Order::OldestCreated).limit(1)).await?;
     let revision = found.revision;
-    let shown = found.kvs.first().map(|kv| kv.key.clone());
-    match extreme(kv_client, queue, found.kvs, revision, i64::MAX, Order::OldestCreated).await? {
-        // This contender was found in a listing without values, so read its value.
-        Some(kv) if shown.is_some_and(|shown| shown != kv.key) => {
-            Ok(kv_client.list(Range::key(kv.key).at_revision(revision)).await?.kvs.pop())
+    match found.kvs.pop() {
+        Some(kv) if !is_contender(queue, &kv) => {
+            let all = all_contenders(kv_client, queue, revision).await?;
+            let Some(first) = all.into_iter().min_by_key(|kv| kv.create_revision) else { return Ok(None) };
+            // This contender was found in a listing without values, so read its value.
+            Ok(kv_client.list(Range::key(first.key).at_revision(revision)).await?.kvs.pop())
         }
         first => Ok(first),
     }
@@ -28,27 +32,47 @@ pub(super) async fn count_before(kv_client: &KvClient, queue: &str, revision: i6
     Ok(all.count.saturating_sub(1))
 }
 
-/// The first contender in `order` that was created at or before `until`. `found` is the result of a query with limit 1.
-/// If that is a key of a longer name, this reads all keys at `revision` (0 is the current one), without values, and
-/// ignores those that are not contenders.
-pub(super) async fn extreme(
+/// Whether a contender of this mode that entered now would have to wait. 1 request.
+pub(super) async fn is_taken(kv_client: &KvClient, queue: &str, mode: Mode) -> Result<bool> {
+    let found = match <[Range; 1]>::try_from(mode.reads(queue, 0)) {
+        Ok([range]) => kv_client.list(range).await?.kvs,
+        Err(ranges) => {
+            let read = ranges.into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
+            kv_client.commit(read, CallKind::Read).await?.results.into_iter().flat_map(OpResult::into_kvs).collect()
+        }
+    };
+    Ok(!blockers(kv_client, queue, mode, found, 0, i64::MAX).await?.is_empty())
+}
+
+/// [`Mode::blockers`] for the contender whose key was created at `mine`. `found` is the result of [`Mode::reads`] at
+/// `revision` (0 is the current one). If that contains a key of a longer name, this reads the whole queue.
+pub(super) async fn blockers(
     kv_client: &KvClient,
     queue: &str,
+    mode: Mode,
     mut found: Vec<KeyValue>,
     revision: i64,
-    until: i64,
-    order: Order,
-) -> Result<Option<KeyValue>> {
-    let is_contender = |kv: &KeyValue| only_segment(queue.as_bytes(), &kv.key).is_some() && kv.create_revision <= until;
-    match found.pop() {
-        None => return Ok(None),
-        Some(kv) if is_contender(&kv) => return Ok(Some(kv)),
-        Some(_) => {}
+    mine: i64,
+) -> Result<Vec<KeyValue>> {
+    if !are_predecessors(queue, &found, mine) {
+        found = all_contenders(kv_client, queue, revision).await?;
+        found.retain(|kv| kv.create_revision < mine);
     }
-    let all = kv_client.list_all(Range::prefix(queue).at_revision(revision).keys_only()).await?;
-    let contenders = all.kvs.into_iter().filter(is_contender);
-    Ok(match order {
-        Order::NewestCreated => contenders.max_by_key(|kv| kv.create_revision),
-        _ => contenders.min_by_key(|kv| kv.create_revision),
-    })
+    Ok(mode.blockers(queue, found))
+}
+
+/// Whether all these keys are contenders that were created before the revision `mine`.
+pub(super) fn are_predecessors(queue: &str, found: &[KeyValue], mine: i64) -> bool {
+    found.iter().all(|kv| is_contender(queue, kv) && kv.create_revision < mine)
+}
+
+/// All contenders at `revision`, without values.
+async fn all_contenders(kv_client: &KvClient, queue: &str, revision: i64) -> Result<Vec<KeyValue>> {
+    let mut all = kv_client.list_all(Range::prefix(queue).at_revision(revision).keys_only()).await?.kvs;
+    all.retain(|kv| is_contender(queue, kv));
+    Ok(all)
+}
+
+fn is_contender(queue: &str, kv: &KeyValue) -> bool {
+    only_segment(queue.as_bytes(), &kv.key).is_some()
 }

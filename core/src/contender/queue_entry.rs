@@ -2,8 +2,8 @@
 
 use tokio_util::sync::CancellationToken;
 
-use super::ContenderQueue;
 use super::withdrawal::{Presence, withdraw};
+use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::key_value::KeyValue;
 use crate::kv_client::KvClient;
@@ -31,16 +31,15 @@ pub(super) struct QueueEntry {
 pub(super) struct Entered {
     /// The create revision of the key.
     pub(super) revision: i64,
-    /// The newest key below the queue's prefix when our key was put, if there was one. None if the queue must still be
-    /// read.
+    /// The result of the mode's reads when our key was put. None if the queue must still be read.
     before: Option<Vec<KeyValue>>,
 }
 
 impl QueueEntry {
-    /// Creates an entry in the queue of `key`, with a unique name. Sends nothing.
-    pub(super) fn new(contenders: ContenderQueue, key: &str, session: Session) -> Self {
-        let queue = format!("{key}/");
-        let name = session.claim_name(&queue);
+    /// Creates an entry in the queue, with a unique name. Sends nothing.
+    pub(super) fn new(contenders: ContenderQueue, request: AcquireRequest<'_>, session: Session) -> Self {
+        let queue = format!("{}/", request.key);
+        let name = session.claim_name(&request.mode.key_prefix(&queue));
         let key = name.key();
         let (held, gone) = (Some((session, name)), CancellationToken::new());
         Self { contenders, queue, key, presence: Presence::Absent, held, gone }

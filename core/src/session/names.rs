@@ -4,13 +4,14 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
+use crate::keyspace::SHARED_MARK;
 use crate::mutex::locked;
 
 /// The names that are in use.
 #[derive(Debug)]
 pub(super) struct Names {
     lease: i64,
-    /// The numbers in use, by the prefix of the queue.
+    /// The numbers in use, by what precedes the name: the prefix of the queue, and the mark of a shared contender.
     taken: Mutex<HashMap<String, BTreeSet<u32>>>,
 }
 
@@ -19,7 +20,7 @@ impl Names {
         Arc::new(Self { lease, taken: Mutex::default() })
     }
 
-    /// Returns a name below `queue` (with its trailing slash) that no other contender of this session uses.
+    /// Returns a name to append to `queue` that no other contender of this session uses.
     pub(super) fn claim(names: &Arc<Self>, queue: &str) -> Name {
         let mut all = locked(&names.taken);
         let taken = all.entry(queue.to_owned()).or_default();
@@ -34,7 +35,9 @@ impl Names {
     /// Returns the name that `key` consists of, unless a contender uses it. None also if no contender of this session
     /// can have such a key.
     pub(super) fn claim_unused(names: &Arc<Self>, key: &str) -> Option<Name> {
-        let (queue, name) = key.split_at(key.rfind('/')? + 1);
+        let segment = &key[key.rfind('/')? + 1..];
+        let name = segment.strip_prefix(SHARED_MARK).unwrap_or(segment);
+        let queue = &key[..key.len() - name.len()];
         let number = match name.strip_prefix(&format!("{:x}", names.lease))? {
             "" => 0,
             suffix => suffix.strip_prefix('-')?.parse().ok()?,

@@ -8,14 +8,14 @@ use futures_util::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::{Notify, watch};
 
 use super::names::Names;
-use super::{Session, State, put_record};
+use super::{Process, Session, State, put_record};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::KvClient;
 use crate::lease::{CLOSED, Lease, Leases, Purpose, Ttl};
 use crate::mutex::locked;
 use crate::tasks::Tasks;
-use crate::time::{Deadline, unix_seconds};
+use crate::time::Deadline;
 use crate::watch::Watches;
 
 /// How many sessions to try if each one has ended or become suspect before it could be joined.
@@ -122,7 +122,7 @@ impl Sessions {
         let lease = leases.grant(&kv_client, ttl, Purpose::Exclusion).await?;
         let ending = EndOnDrop { leases, lease: Some(lease.clone()) };
         let record = keyspace.session(lease.id());
-        let value = record_value();
+        let value = serde_json::to_vec(&Process::current()).unwrap_or_default();
         let revision = put_record(&kv_client, &record, value.clone(), lease.id()).await.map_err(|error| {
             let is_over = error.kind() == ErrorKind::NotFound;
             if is_over { Error::new(ErrorKind::Lost, "session.begin").with_source(error) } else { error }
@@ -184,18 +184,4 @@ impl Drop for EndOnDrop<'_> {
             self.leases.end_in_background(lease, "the session could not begin");
         }
     }
-}
-
-/// Describes this process, for people who inspect the keys in etcd.
-fn record_value() -> Vec<u8> {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let program = std::env::current_exe().ok();
-    let program = program.as_deref().and_then(|path| path.file_name()).map(|name| name.to_string_lossy().into_owned());
-    let record = serde_json::json!({
-        "host": host.trim(),
-        "pid": std::process::id(),
-        "program": program.unwrap_or_default(),
-        "since": unix_seconds(),
-    });
-    record.to_string().into_bytes()
 }

@@ -15,6 +15,8 @@ fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
         ("/q/ab-1", false),
         ("/q/ab-2", true),
         ("/other/ab", true),
+        ("/q/~ab", true),
+        ("/q/~~ab", false),
         ("/q/ab-0", false),
         ("/q/ab-+2", false),
         ("/q/abc", false),

@@ -31,6 +31,12 @@ async fn the_example_of_a_lock_gives_back_what_it_had() {
 }
 
 #[tokio::test]
+async fn the_example_of_a_job_takes_a_permit_and_finishes() {
+    let server = Server::plain().await;
+    assert_eq!(told(start(env!("CARGO_BIN_EXE_job"), &server)).await, ["exporting as one of 1", "finished"]);
+}
+
+#[tokio::test]
 async fn the_example_of_an_election_leads_and_sees_that_it_does() {
     let server = Server::plain().await;
     let told = told(start(env!("CARGO_BIN_EXE_election"), &server)).await;

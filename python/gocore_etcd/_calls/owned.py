@@ -14,7 +14,7 @@ from gocore_etcd._time import Timeout, request_limit
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._native import Guard, Leadership, Lock
+    from gocore_etcd._native import Guard, Leadership, Lock, Run
 
 N = TypeVar("N")
 W = TypeVar("W", bound="OwnedBase")
@@ -25,7 +25,7 @@ class OwnedBase(LosableBase):
 
     _states: ClassVar[tuple[str, str]]
     """How ``repr`` shows that it is held, and that it is not."""
-    _native: Lock | Leadership
+    _native: Lock | Leadership | Run
 
     @property
     def key(self) -> str:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._calls.client import ClientBase
-    from gocore_etcd._native import Candidacy, Leadership, Lease, Lock, Publication, Registration
+    from gocore_etcd._native import Candidacy, Leadership, Lease, Lock, Publication, Registration, Run
 
 
 class ReleasableBase:
@@ -22,10 +22,10 @@ class ReleasableBase:
 
     _release_op: ClassVar[str]
     """The name of the release in errors."""
-    _native: Lock | Leadership | Lease | Candidacy | Registration | Publication
+    _native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
 
     def __init__(
-        self, client: ClientBase, native: Lock | Leadership | Lease | Candidacy | Registration | Publication
+        self, client: ClientBase, native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
     ) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
@@ -60,10 +60,14 @@ class ReleasableBase:
         return self._client._is_inherited()  # noqa: SLF001
 
     def _release(self, timeout: Timeout) -> Call[None]:
-        """Release it. Leaving a ``with`` block does the same."""
+        """Release it."""
         op, native = self._release_op, self._native
         nanos = request_limit(op, timeout)
         return Call(op, lambda: native.release(nanos), nothing, cancels=False)
+
+    def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
+        """Release it at the end of a ``with`` block that this exception leaves."""
+        return self._release(timeout)
 
 
 class LosableBase(ReleasableBase):
@@ -71,7 +75,7 @@ class LosableBase(ReleasableBase):
 
     _op: ClassVar[str]
     """The first part of the operation names in errors."""
-    _native: Lock | Leadership | Lease
+    _native: Lock | Run | Leadership | Lease
 
     @property
     def loss_reason(self) -> LossReason | None:

@@ -17,6 +17,7 @@ from .client import Client
 from .config_source import ConfigSource, FileSource
 from .discovery import ServiceView
 from .election import Leadership, Observation
+from .job import Run
 from .kv import Kv
 from .lease import Lease
 from .leases import Leases
@@ -36,6 +37,7 @@ __all__ = [
     "Lock",
     "Observation",
     "Registration",
+    "Run",
     "ServiceView",
     "Watch",
 ]

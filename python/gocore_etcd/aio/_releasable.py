@@ -36,7 +36,7 @@ class Releasable(ReleasableBase):
     ) -> None:
         if not self._is_inherited():
             with self._leaving(error) as timeout:
-                await run_async(self._release(timeout))
+                await run_async(self._release_after(error, timeout))
 
 
 class Losable(LosableBase, Releasable):

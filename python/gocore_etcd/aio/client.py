@@ -17,6 +17,7 @@ from .candidacy import WithCandidacies
 from .config_source import WithConfigSources
 from .discovery import WithDiscovery
 from .election import WithElections
+from .job import WithJobs
 from .kv import WithKv
 from .lease import WithLeases
 from .lock import WithLocks
@@ -39,6 +40,7 @@ class Client(
     WithKv,
     WithLeases,
     WithLocks,
+    WithJobs,
     WithElections,
     WithCandidacies,
     WithRegistry,

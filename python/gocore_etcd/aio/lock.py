@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from gocore_etcd._calls import lock as calls
 from gocore_etcd._calls.client import ClientBase
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -9,6 +11,9 @@ from gocore_etcd._time import DEFAULT, Seconds, Timeout
 from ._call import run_async
 from ._pending import Pending
 from ._releasable import Owned
+
+if TYPE_CHECKING:
+    from gocore_etcd._contender import Contender
 
 
 class Lock(calls.LockBase, Owned):
@@ -25,17 +30,25 @@ class Lock(calls.LockBase, Owned):
 class WithLocks(ClientBase):
     """The methods of a client that acquire locks."""
 
-    def lock(self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT) -> Pending[Lock]:
+    def lock(
+        self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT, shared: bool = False, limit: int | None = None
+    ) -> Pending[Lock]:
         """Wait for a lock and acquire it, as :meth:`gocore_etcd.Client.lock`. Await it, or use it with ``async with``.
 
         If the task is cancelled while it waits, it leaves the queue in the background.
         """
 
         async def acquire() -> Lock:
-            return await run_async(calls.acquire(self, Lock, key, ttl, timeout))
+            return await run_async(calls.acquire(self, Lock, key, ttl, timeout, shared=shared, holders=limit))
 
         return Pending("lock(...)", acquire())
 
-    async def try_lock(self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT) -> Lock | None:
-        """Acquire a lock if nobody holds it or waits for it, else return None: :meth:`gocore_etcd.Client.try_lock`."""
-        return await run_async(calls.try_acquire(self, Lock, key, ttl, timeout))
+    async def try_lock(
+        self, key: str, ttl: Seconds = 30, *, timeout: Timeout = DEFAULT, shared: bool = False, limit: int | None = None
+    ) -> Lock | None:
+        """Acquire a lock if that needs no waiting, else return None: :meth:`gocore_etcd.Client.try_lock`."""
+        return await run_async(calls.try_acquire(self, Lock, key, ttl, timeout, shared=shared, holders=limit))
+
+    async def contenders(self, name: str, *, timeout: Timeout = DEFAULT) -> list[Contender]:
+        """Return the holders and waiters of a lock or election, as :meth:`gocore_etcd.Client.contenders`."""
+        return await run_async(calls.contenders(self, name, timeout))

@@ -22,12 +22,13 @@ static int acquired(gocore_etcd_lock *lock)
     return err == NULL ? 0 : failed("on_lost", err);
 }
 
-static int lock(const char *key, int64_t ttl_ms)
+static int lock(const char *key, int64_t ttl_ms, int64_t shared)
 {
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *lock;
     gocore_etcd_error *err;
     options.ttl_ms = ttl_ms;
+    options.shared = shared == 1;
     SAY("{\"event\":\"waiting\",\"key\":%s}", quoted(key));
     if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
         return failed("lock", err);
@@ -113,7 +114,7 @@ static void obey(const char *what, const char *line)
     long long turns, n;
     text_of(line, "key", key, sizeof key);
     if (strcmp(what, "lock") == 0) {
-        lock(key, number_of(line, "ttl_ms"));
+        lock(key, number_of(line, "ttl_ms"), number_of(line, "shared"));
     } else if (strcmp(what, "is_held") == 0) {
         SAY("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}", gocore_etcd_lock_is_held(held) ? "true" : "false", now());
     } else if (strcmp(what, "put") == 0) {

@@ -16,6 +16,7 @@ public:
         const auto key = text(line, "key");
         etcd::LockOptions options;
         options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
+        options.shared = number_of(line.c_str(), "shared") == 1;
         if (what == "lock") {
             say(R"({"event":"waiting","key":)", quoted(key.c_str()), "}");
             acquired(client_.lock(key, options));

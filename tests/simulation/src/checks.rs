@@ -3,4 +3,5 @@
 pub mod exclusion;
 pub mod history;
 pub mod limits;
+pub mod periods;
 pub mod remains;

@@ -8,12 +8,14 @@ use crate::world::{Options, Report, run};
 mod calm;
 mod config;
 mod election;
+mod job;
 mod kv;
 mod late;
 mod lock;
 mod loss;
 mod member;
 mod services;
+mod shared;
 mod watch;
 
 /// A scenario with a name, by which it can be repeated.
@@ -27,6 +29,8 @@ pub struct Scenario {
 /// All scenarios.
 pub const ALL: &[Scenario] = &[
     Scenario { name: "lock", run: |options, settings| run(options, settings, lock::run) },
+    Scenario { name: "shared", run: |options, settings| run(options, settings, shared::run) },
+    Scenario { name: "job", run: |options, settings| run(options, settings, job::run) },
     Scenario { name: "calm", run: |options, settings| run(options, settings, calm::run) },
     Scenario { name: "loss", run: |options, settings| run(options, settings, loss::run) },
     Scenario { name: "late", run: |options, settings| run(options, settings, late::run) },

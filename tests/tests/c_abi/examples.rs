@@ -27,7 +27,8 @@ async fn line(program: &mut Agent) -> Option<String> {
 }
 
 /// What these examples say.
-const STORIES: [(&str, &[&str]); 2] = [
+const STORIES: [(&str, &[&str]); 3] = [
+    ("job", &["exporting", "finished"]),
     ("lock", &["waiting for the lock", "holding /go-core/locks/jobs/report", "the report was written", "unlocked"]),
     (
         "election",

@@ -115,6 +115,7 @@ pub(crate) fn handling_memory() -> Vec<&'static str> {
     if has_cplusplus() {
         programs.extend(["raii.cpp", "lease.cpp", "election.cpp", "kv.cpp", "async.cpp", "memory.cpp", "watch.cpp"]);
         programs.extend([
+            "jobs.cpp",
             "registry.cpp",
             "discovery.cpp",
             "config_source.cpp",
@@ -145,6 +146,11 @@ async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
 #[tokio::test]
 async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
     holds_in_cplusplus("lease.cpp").await;
+}
+
+#[tokio::test]
+async fn cplusplus_programs_share_locks_and_start_jobs_once() {
+    holds_in_cplusplus("jobs.cpp").await;
 }
 
 #[tokio::test]

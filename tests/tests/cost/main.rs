@@ -7,6 +7,7 @@ mod config;
 mod discovery;
 mod kv;
 mod registry;
+mod shared;
 
 use std::time::Duration;
 

@@ -5,5 +5,6 @@ mod away;
 mod exclusion;
 mod leaders;
 mod lost_in_time;
+mod readers;
 mod settings;
 mod story;

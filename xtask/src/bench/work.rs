@@ -103,6 +103,11 @@ pub(super) fn lock(ours: &Client) -> impl Work {
     async move |until| repeat(until, async || ours.lock("free", TTL).await?.unlock().await).await
 }
 
+/// A reader, or a permit of a semaphore.
+pub(super) fn shared_lock(ours: &Client, options: gocore_etcd_core::LockOptions) -> impl Work {
+    async move |until| repeat(until, async || ours.lock_with("free", TTL, options).await?.unlock().await).await
+}
+
 /// etcd's own lock service.
 pub(super) fn plain_lock(plain: &Plain, lease: i64) -> impl Work {
     let mut locks = plain.lock_client();

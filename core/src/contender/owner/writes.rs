@@ -76,7 +76,7 @@ impl Owner {
     }
 
     /// Waits for the answer to a write. Fails with `Lost` if the ownership ends first; the write may still be applied.
-    async fn while_held<T>(&self, op: &'static str, write: impl Future<Output = Result<T>>) -> Result<T> {
+    pub(crate) async fn while_held<T>(&self, op: &'static str, write: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             biased;
             answer = write => answer,
@@ -84,7 +84,7 @@ impl Owner {
         }
     }
 
-    fn check_held(&self, op: &'static str) -> Result<()> {
+    pub(crate) fn check_held(&self, op: &'static str) -> Result<()> {
         if self.contenders.tasks.is_closing() {
             return Err(Error::closed(op).with_key(&self.key));
         }

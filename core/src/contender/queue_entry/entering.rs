@@ -7,7 +7,6 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::key_value::KeyValue;
 use crate::kv_client::WRITE_TIMEOUT;
 use crate::lease::UNKNOWN;
-use crate::range::{Order, Range};
 use crate::session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -36,7 +35,7 @@ impl QueueEntry {
             if !session.lease().is_held() {
                 return Err(session.lost(request.op, request.key));
             }
-            let txn = self.entering(session, fence, request.value);
+            let txn = self.entering(session, fence, request);
             let before = std::mem::replace(&mut self.presence, Presence::Unknown);
             let result = match attempt.commit(txn, CallKind::Write).await {
                 Ok(result) => result,
@@ -82,10 +81,10 @@ impl QueueEntry {
                 return Err(session.lost(request.op, request.key));
             }
             let mut results = result.results.into_iter().map(OpResult::into_kvs);
-            let mut next = || results.next().unwrap_or_default();
             let entered = if result.succeeded {
-                Entered { revision: result.revision, before: Some(next()) }
+                Entered { revision: result.revision, before: Some(results.flatten().collect()) }
             } else {
+                let mut next = || results.next().unwrap_or_default();
                 match self.why_refused(fence, next().pop(), next().pop(), request)? {
                     Some(revision) => Entered { revision, before: None },
                     None => continue,
@@ -96,17 +95,16 @@ impl QueueEntry {
         }
     }
 
-    /// The transaction that puts our key and reads the newest key before it. It succeeds only if the record has the
+    /// The transaction that puts our key and reads its predecessors. It succeeds only if the record has the
     /// fence's revision and our key is absent.
-    fn entering(&self, session: &Session, fence: i64, value: &[u8]) -> Txn {
-        let newest = Range::prefix(self.queue.as_str()).order(Order::NewestCreated).limit(1).keys_only();
+    fn entering(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
+        // These reads must come before the put, otherwise they would return our own key.
+        let reading = request.mode.reads(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
         let (cmp, fence) = if mistake!("fence-not-checked") { (Cmp::Greater, 0) } else { (Cmp::Equal, fence) };
-        Txn::new()
+        reading
             .when(Compare::mod_revision(session.record(), cmp, fence))
             .when(Compare::absent(self.key.as_str()))
-            // This read must come before the put, otherwise it would return our own key.
-            .then(Op::Get(newest))
-            .then(Op::put_under(self.key.as_str(), value, session.lease().id()))
+            .then(Op::put_under(self.key.as_str(), request.value, session.lease().id()))
             // With values, because etcd 3.7 omits the lease of keys that are read without values.
             .otherwise(Op::get(self.key.as_str()))
             .otherwise(Op::get(session.record()))
@@ -134,7 +132,7 @@ impl QueueEntry {
             Some(mine) if mine.lease == lease && record.mod_revision == fence => Ok(Some(mine.create_revision)),
             Some(mine) if mine.lease != lease => {
                 self.presence = Presence::Absent;
-                self.take_another_name();
+                self.take_another_name(request);
                 Ok(None)
             }
             // Another contender of this session has raised the fence.
@@ -164,9 +162,9 @@ impl QueueEntry {
 
     /// Another client wrote a key with our name that is not under our lease. The name is not reused until the session
     /// ends.
-    fn take_another_name(&mut self) {
+    fn take_another_name(&mut self, request: AcquireRequest<'_>) {
         if let Some((session, name)) = &mut self.held {
-            let another = session.claim_name(&self.queue);
+            let another = session.claim_name(&request.mode.key_prefix(&self.queue));
             std::mem::replace(name, another).keep();
             self.key = name.key();
         }

@@ -1,15 +1,16 @@
-//! Waits until no earlier contender is left in the queue.
+//! Waits until no earlier contender is left that we must wait for.
 
 use std::convert::Infallible;
 
 use super::{Entered, QueueEntry};
-use crate::contender::queue::{count_before, extreme};
+use crate::contender::AcquireRequest;
+use crate::contender::blockers::BlockerWatches;
+use crate::contender::queue::{are_predecessors, blockers, count_before};
 use crate::contender::withdrawal::{MAX_PAUSE, MIN_PAUSE};
-use crate::contender::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::key_value::KeyValue;
 use crate::kv_client::KvClient;
-use crate::range::{Order, Range};
+use crate::range::Range;
 use crate::time::Backoff;
 use crate::transport::CallKind;
 use crate::txn::{Op, OpResult, Txn, TxnResult};
@@ -21,26 +22,26 @@ const NOW: i64 = 0;
 struct Seen {
     /// Whether our key still exists, with the same create revision.
     is_there: bool,
-    /// The newest key before ours, if any. It is a contender or a key of a longer name.
+    /// The result of the mode's reads: contenders before us, or keys of longer names.
     before: Vec<KeyValue>,
     revision: i64,
 }
 
 impl QueueEntry {
-    /// Waits until no earlier contender is left.
-    pub(crate) async fn wait_for_turn(&mut self, request: AcquireRequest<'_>, entered: Entered) -> Result<()> {
+    /// Waits until this contender holds the lock or leads.
+    pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: Entered) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
         let Entered { revision: mine, mut before } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         let mut place = None;
         let mut someone_left = false;
+        let mut watches = BlockerWatches::new(&self.contenders.watches, &self.queue, mine);
         loop {
-            match self.predecessor(&kv_client, request, mine, before.take(), someone_left).await {
-                Ok(None) => return Ok(()),
-                Ok(Some((predecessor, seen))) => {
+            match self.blockers(&kv_client, request, mine, before.take(), someone_left).await {
+                Ok((blockers, _)) if blockers.is_empty() => return Ok(()),
+                Ok((blockers, seen)) => {
                     backoff.reset();
-                    let ContenderQueue { watches, .. } = &self.contenders;
-                    let gone = watches.gone_from_now(&predecessor.key, seen, Some(predecessor.create_revision));
+                    let gone = watches.wait(blockers, seen);
                     let reporting = self.report_place(&kv_client, request, mine, &mut place);
                     let gone = async {
                         tokio::select! { biased; () = gone => {}, never = reporting => match never {} }
@@ -106,37 +107,38 @@ impl QueueEntry {
         }
     }
 
-    /// Whether no earlier contender is left at this moment.
+    /// Whether there is nobody to wait for at this moment.
     pub(crate) async fn is_next(
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
         entered: Entered,
     ) -> Result<bool> {
-        let before = self.predecessor(kv_client, request, entered.revision, entered.before, false).await;
-        before.map(|before| before.is_none()).map_err(|error| error.or_key(request.key))
+        let before = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
+        before.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.or_key(request.key))
     }
 
-    /// The contender directly before us, if any, and the revision of the store at which it was read. Uses what was
+    /// The contenders that we must wait for, and the revision of the store at which they were read. Uses what was
     /// `found` when we entered, or reads the queue.
-    async fn predecessor(
+    async fn blockers(
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
         mine: i64,
         found: Option<Vec<KeyValue>>,
         someone_left: bool,
-    ) -> Result<Option<(KeyValue, i64)>> {
-        let Some(found) = found else { return self.read_queue(kv_client, request, mine, someone_left).await };
-        let before = extreme(kv_client, &self.queue, found, mine, mine.saturating_sub(1), Order::NewestCreated).await?;
-        Ok(before.map(|before| (before, mine)))
+    ) -> Result<(Vec<KeyValue>, i64)> {
+        let (found, revision) = match found {
+            Some(found) => (found, mine),
+            None => self.read_queue(kv_client, request, mine, someone_left).await?,
+        };
+        Ok((blockers(kv_client, &self.queue, request.mode, found, revision, mine).await?, revision))
     }
 
-    /// Reads the queue. Returns the contender directly before us, if any, and the revision of the read. Fails if our
-    /// key is gone.
+    /// Returns the result of the mode's reads, and their revision. Fails if our key is gone.
     ///
     /// After a delete event, a serializable read from the member that sent the event comes first. If it shows our key
-    /// and no earlier contender, this confirms our turn, even if the member lags: no contender can enter before us
+    /// and nobody to wait for, this confirms our turn, even if the member lags: no contender can enter before us
     /// later, and our key may be deleted after any read. This saves the round trip to the quorum, and waiting for the
     /// writes of others. Any other result is checked with a linearizable read.
     async fn read_queue(
@@ -145,18 +147,19 @@ impl QueueEntry {
         request: AcquireRequest<'_>,
         mine: i64,
         someone_left: bool,
-    ) -> Result<Option<(KeyValue, i64)>> {
-        let newest_before = Range::prefix(self.queue.as_str())
-            .order(Order::NewestCreated)
-            .created_until(mine.saturating_sub(1))
-            .limit(1)
-            .keys_only();
-        let wants = [Range::key(self.key.as_str()).keys_only(), newest_before];
+    ) -> Result<(Vec<KeyValue>, i64)> {
+        let mut wants = request.mode.reads(&self.queue, mine.saturating_sub(1));
+        wants.insert(0, Range::key(self.key.as_str()).keys_only());
         if someone_left {
             let read = wants.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
             match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.seen_in(result, mine))
             {
-                Ok(Seen { is_there: true, before, .. }) if before.is_empty() => return Ok(None),
+                Ok(Seen { is_there: true, before, revision })
+                    if are_predecessors(&self.queue, &before, mine)
+                        && request.mode.blockers(&self.queue, before.clone()).is_empty() =>
+                {
+                    return Ok((before, revision));
+                }
                 Ok(_) => {}
                 Err(error) => tracing::debug!(%error, key = self.key, "one member did not confirm the turn"),
             }
@@ -167,16 +170,13 @@ impl QueueEntry {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));
         }
-        let before =
-            extreme(kv_client, &self.queue, before, revision, mine.saturating_sub(1), Order::NewestCreated).await?;
-        Ok(before.map(|before| (before, revision)))
+        Ok((before, revision))
     }
 
     fn seen_in(&self, result: TxnResult, mine: i64) -> Seen {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
-        let mut next = || results.next().unwrap_or_default();
-        let is_there = next().iter().any(|me| me.create_revision == mine);
-        Seen { is_there, before: next(), revision: result.revision }
+        let is_there = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
+        Seen { is_there, before: results.flatten().collect(), revision: result.revision }
     }
 }
 

@@ -1,8 +1,9 @@
-//! A lock never has two owners, and an owner knows that it has lost the lock before etcd gives it away.
+//! A lock never has two owners, a reader beside a writer, or more holders than its limit. An owner knows that it has
+//! lost the lock before etcd gives it away.
 
 use std::sync::{Arc, Mutex, Weak};
 
-use gocore_etcd_core::{Leadership, Lock};
+use gocore_etcd_core::{Leadership, Lock, Run};
 
 use crate::network::locked;
 use crate::store::DELETE;
@@ -46,7 +47,33 @@ impl Owned for Leadership {
     }
 }
 
+impl Owned for Run {
+    fn key(&self) -> &str {
+        Lock::key(self)
+    }
+
+    fn token(&self) -> i64 {
+        Lock::token(self)
+    }
+
+    fn is_owned(&self) -> bool {
+        self.is_held()
+    }
+}
+
+/// With whom an owner may share its lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sharing {
+    /// With nobody.
+    Exclusive,
+    /// With other readers.
+    Reader,
+    /// With others who have this limit.
+    AtMost(usize),
+}
+
 struct Owner {
+    sharing: Sharing,
     name: String,
     key: String,
     token: i64,
@@ -100,14 +127,27 @@ impl Exclusion {
 
     /// Records a new owner. All earlier ones must know that they have lost it.
     pub fn owns(&self, name: &str, owned: &Arc<impl Owned + 'static>) {
+        self.shares(name, owned, Sharing::Exclusive);
+    }
+
+    /// Records a new holder. All earlier ones with whom it may not share the lock must know that they have lost it.
+    pub fn shares(&self, name: &str, owned: &Arc<impl Owned + 'static>, sharing: Sharing) {
         let (key, token) = (owned.key().to_owned(), owned.token());
         if !owned.is_owned() {
             broken(format!("{name} got {key} ({token}), but does not own it"));
         }
         let mut owners = locked(&self.0);
-        for other in owners.iter().filter(|other| other.key == key) {
+        let holders = owners.iter().filter(|other| other.key == key && other.believes()).count() + 1;
+        if matches!(sharing, Sharing::AtMost(limit) if holders > limit) {
+            broken(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
+        }
+        let excludes = |other: &&Owner| other.key == key && [sharing, other.sharing].contains(&Sharing::Exclusive);
+        for other in owners.iter().filter(excludes) {
             if owned.is_owned() && other.believes() {
-                broken(format!("{name} ({token}) and {} ({}) both own {key}", other.name, other.token));
+                let Owner { name: first, token: its_token, sharing: its_sharing, .. } = other;
+                broken(format!(
+                    "{name} ({token}, {sharing:?}) and {first} ({its_token}, {its_sharing:?}) both own {key}"
+                ));
             }
             if other.token >= token {
                 broken(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
@@ -115,6 +155,6 @@ impl Exclusion {
         }
         owners.retain(|owner| owner.owned.strong_count() > 0 || owner.key == key);
         let weak: Weak<dyn Owned> = Arc::downgrade(owned) as Weak<dyn Owned>;
-        owners.push(Owner { name: name.to_owned(), key, token, owned: weak, is_over: false });
+        owners.push(Owner { sharing, name: name.to_owned(), key, token, owned: weak, is_over: false });
     }
 }

@@ -3,34 +3,58 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Lock};
+use gocore_etcd_core::{Client, Lock, LockOptions, Range};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::exclusion::Exclusion;
+use crate::checks::exclusion::{Exclusion, Sharing};
 use crate::checks::limits::within;
 use crate::checks::remains;
 use crate::world::{World, broken};
 use crate::{chance, faults, say};
 
 /// How long a request may take, by default.
-const REQUEST: Duration = Duration::from_secs(8);
+pub(super) const REQUEST: Duration = Duration::from_secs(8);
 /// How long `close` may take.
 const CLOSE: Duration = Duration::from_secs(6);
 
+/// One task of a client.
+pub(super) struct Worker {
+    pub(super) client: Client,
+    pub(super) name: String,
+    pub(super) exclusion: Exclusion,
+    pub(super) ttl: Duration,
+    end: Instant,
+}
+
+impl Worker {
+    pub(super) fn goes_on(&self) -> bool {
+        Instant::now() < self.end
+    }
+}
+
 /// Clients that compete for two locks, while faults happen.
 pub(super) async fn run(world: World) {
-    let exclusion = Exclusion::new(&world);
+    contend(&world, work).await;
+}
+
+/// Runs `work` in a few tasks of a few clients, while faults happen. It may use the locks `a` and `b`.
+pub(super) async fn contend<F>(world: &World, work: impl Fn(Worker) -> F + Clone + Send + Sync + 'static)
+where
+    F: Future<Output = ()> + Send + 'static,
+{
+    let exclusion = Exclusion::new(world);
     let clients: Vec<_> = (0..chance::number(1..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(chance::number(2..11) as u64);
     let faulty = chance::millis(5_000..60_000);
     say!("{} clients want locks with a TTL of {ttl:?}", clients.len());
     let mut running = JoinSet::new();
     for name in &clients {
-        let competing = compete(world.clone(), name.clone(), exclusion.clone(), ttl, Instant::now() + faulty);
+        let competing =
+            compete(world.clone(), name.clone(), exclusion.clone(), ttl, Instant::now() + faulty, work.clone());
         running.spawn(world.process(name).run(competing));
     }
-    faults::inject(&world, &clients, faulty).await;
+    faults::inject(world, &clients, faulty).await;
     while let Some(ended) = running.join_next().await {
         ended.expect("a panic ends the run");
     }
@@ -42,20 +66,30 @@ pub(super) async fn run(world: World) {
             broken(format!("nobody owns the lock {key}, but nobody gets it either"));
         }
     }
+    last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is well");
     last.close().await.expect("etcd is well");
-    remains::none(&world).await;
+    remains::none(world).await;
 }
 
 /// One process with a few workers, which sometimes closes its client and begins again.
-async fn compete(world: World, name: String, exclusion: Exclusion, ttl: Duration, end: Instant) {
+async fn compete<F>(
+    world: World,
+    name: String,
+    exclusion: Exclusion,
+    ttl: Duration,
+    end: Instant,
+    work: impl Fn(Worker) -> F,
+) where
+    F: Future<Output = ()> + Send + 'static,
+{
     while Instant::now() < end {
         let client = world.client(&name).await;
         let life = if chance::happens(0.3) { chance::millis(500..20_000) } else { Duration::MAX };
         let until = Instant::now().checked_add(life).unwrap_or(end).min(end);
         let mut workers = JoinSet::new();
         for number in 0..chance::number(1..4) {
-            let worker = format!("{name}/{number}");
-            let working = work(client.clone(), worker, exclusion.clone(), ttl, until);
+            let (client, exclusion) = (client.clone(), exclusion.clone());
+            let working = work(Worker { client, name: format!("{name}/{number}"), exclusion, ttl, end: until });
             workers.spawn(world.process(&name).run(working));
         }
         if until < end {
@@ -70,34 +104,44 @@ async fn compete(world: World, name: String, exclusion: Exclusion, ttl: Duration
     }
 }
 
-async fn work(client: Client, name: String, exclusion: Exclusion, ttl: Duration, end: Instant) {
-    while Instant::now() < end {
+async fn work(worker: Worker) {
+    while worker.goes_on() {
         let key = if chance::happens(0.7) { "a" } else { "b" };
-        let lock = match chance::number(0..4) {
-            0 => within(REQUEST, "try_lock", client.try_lock(key, ttl)).await,
-            1 => match timeout(chance::millis(1..5000), client.lock(key, ttl)).await {
-                Ok(locked) => locked.map(Some),
-                Err(_) => Ok(None),
-            },
-            _ => tokio::select! {
-                locked = client.lock(key, ttl) => locked.map(Some),
-                () = tokio::time::sleep_until(end + 2 * REQUEST) => Ok(None),
-            },
-        };
-        match lock {
-            Ok(Some(lock)) => hold(Arc::new(lock), &name, &exclusion, ttl).await,
-            Ok(None) => say!("{name} did not get {key}"),
-            Err(error) => {
-                say!("{name}: {error}");
-                sleep(chance::millis(10..1000)).await;
-            }
+        if let Some(lock) = acquire(&worker, key, LockOptions::new()).await {
+            hold(Arc::new(lock), Sharing::Exclusive, &worker).await;
         }
     }
 }
 
-async fn hold(lock: Arc<Lock>, name: &str, exclusion: &Exclusion, ttl: Duration) {
+/// Tries once, waits for a while, or waits until the end.
+pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) -> Option<Lock> {
+    let Worker { client, name, ttl, end, .. } = worker;
+    let lock = match chance::number(0..4) {
+        0 => within(REQUEST, "try_lock", client.try_lock_with(key, *ttl, options)).await,
+        1 => match timeout(chance::millis(1..5000), client.lock_with(key, *ttl, options)).await {
+            Ok(locked) => locked.map(Some),
+            Err(_) => Ok(None),
+        },
+        _ => tokio::select! {
+            locked = client.lock_with(key, *ttl, options) => locked.map(Some),
+            () = tokio::time::sleep_until(*end + 2 * REQUEST) => Ok(None),
+        },
+    };
+    match lock {
+        Ok(Some(lock)) => return Some(lock),
+        Ok(None) => say!("{name} did not get {key}"),
+        Err(error) => {
+            say!("{name}: {error}");
+            sleep(chance::millis(10..1000)).await;
+        }
+    }
+    None
+}
+
+pub(super) async fn hold(lock: Arc<Lock>, sharing: Sharing, worker: &Worker) {
+    let Worker { name, exclusion, ttl, .. } = worker;
     say!("{name} owns {} ({})", lock.key(), lock.token());
-    exclusion.owns(name, &lock);
+    exclusion.shares(name, &lock, sharing);
     tokio::select! {
         () = lock.lost() => say!("{name} has lost {}: {:?}", lock.key(), lock.loss_reason()),
         () = sleep(chance::millis(1..2 * ttl.as_millis() as u64)) => {}

@@ -6,7 +6,7 @@
 //! | command | events |
 //! |---|---|
 //! | (start) | `connected` |
-//! | `{"do":"lock","key":…,"ttl_ms":…}` | `waiting`, then `acquired` (`key`, `token`, `at_ns`), and `lost` (`at_ns`) if it is lost, but not when it is released |
+//! | `{"do":"lock","key":…,"ttl_ms":…}`, for a reader with `"shared":1` | `waiting`, then `acquired` (`key`, `token`, `at_ns`), and `lost` (`at_ns`) if it is lost, but not when it is released |
 //! | `{"do":"try_lock","key":…,"ttl_ms":…}` | `acquired` or `not_acquired` |
 //! | `{"do":"is_held"}` | `held` (`held`) |
 //! | `{"do":"put","key":…,"value":…}` | `written` (`revision`). The write is guarded by the lock, and only etcd checks the guard |
@@ -46,8 +46,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::{
-    Candidacy, CandidacyState, Client, ClientConfig, Error, ErrorKind, Leader, Leadership, Lock, Observation, Op,
-    Result, Txn,
+    Candidacy, CandidacyState, Client, ClientConfig, Error, ErrorKind, Leader, Leadership, Lock, LockOptions,
+    Observation, Op, Result, Txn,
 };
 use gocore_etcd_tests::clock::boottime;
 use serde_json::{Value, json};
@@ -109,7 +109,7 @@ impl Agent {
         match what {
             "lock" => {
                 say(json!({"event": "waiting", "key": key}));
-                let lock = self.client.lock(&key, ttl).await?;
+                let lock = self.client.lock_with(&key, ttl, LockOptions::new().shared(command["shared"] == 1)).await?;
                 self.acquired(lock);
             }
             "try_lock" => match self.client.try_lock(&key, ttl).await? {

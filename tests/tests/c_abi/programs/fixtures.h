@@ -72,6 +72,38 @@ static inline gocore_etcd_lock *a_lock(gocore_etcd_client *client)
     return lock;
 }
 
+static inline gocore_etcd_contender_listing *a_contender_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_contender_listing *listing;
+    EXPECT(OK, gocore_etcd_contenders_list(client, "misuse/held", 0, &listing, &err));
+    return listing;
+}
+
+static inline void right_once_options(gocore_etcd_once_options *options, char **argv)
+{
+    (void)argv;
+    options->every_ms = 3600000;
+}
+
+static inline gocore_etcd_run *a_run(gocore_etcd_client *client)
+{
+    gocore_etcd_once_options options = GOCORE_ETCD_ONCE_OPTIONS_INIT;
+    gocore_etcd_lock *lock = a_lock(client);
+    gocore_etcd_run *run;
+    /* A number that is higher each time. */
+    options.due_ms = gocore_etcd_lock_token(lock);
+    gocore_etcd_lock_free(lock);
+    EXPECT(OK, gocore_etcd_job_once(client, "misuse/job", &options, 0, &run, &err));
+    return run;
+}
+
+static inline gocore_etcd_job_listing *a_job_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_job_listing *listing;
+    EXPECT(OK, gocore_etcd_jobs_list(client, 0, &listing, &err));
+    return listing;
+}
+
 static inline void never(void *user_data)
 {
     (void)user_data;

@@ -1,0 +1,179 @@
+//! `gocore-etcd once`, which runs a command once in a period, and `gocore-etcd jobs`.
+
+use std::ffi::OsString;
+use std::io;
+use std::process::ExitCode;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use clap::{ArgGroup, Args};
+use gocore_etcd_core::lock::DEFAULT_LOCK_TTL;
+use gocore_etcd_core::{Client, Job, OnceOptions};
+use serde_json::json;
+use tracing_subscriber::EnvFilter;
+
+use crate::exclusive::{Times, lock_lost, token_variable};
+use crate::failure::{self, Failure, Outcome, say};
+use crate::guardian::{Options, Program};
+use crate::output::{self, Output};
+use crate::settings::{Connect, duration};
+use crate::supervisor::{Supervisor, Verdict};
+
+/// Run a command unless another host has started it in this period
+#[derive(Args)]
+#[command(
+    group(ArgGroup::new("schedule").required(true)),
+    after_help = "Prints nothing and exits with 0 if the period was started before. Otherwise the command runs as with \
+                  `lock`, with its due time in $GOCORE_ETCD_JOB_DUE.\n\n\
+                  Example: gocore-etcd once report --every 1h -- ./report"
+)]
+pub(crate) struct OnceArguments {
+    /// The name of the job, and of its lock
+    name: String,
+    /// The length of a period. Periods count from 1970 in UTC
+    #[arg(long, group = "schedule", value_name = "TIME", value_parser = duration)]
+    every: Option<Duration>,
+    /// The due time instead of a period: seconds since 1970, or UTC as in 2026-05-01T03:00:00Z
+    #[arg(long, group = "schedule", value_name = "DATE", value_parser = due_time)]
+    due: Option<SystemTime>,
+    /// Start the period again if its last run has failed or was interrupted
+    #[arg(long)]
+    retry: bool,
+    #[command(flatten)]
+    times: Times,
+    /// The command and its arguments
+    #[arg(last = true, required = true)]
+    command: Vec<OsString>,
+}
+
+fn due_time(text: &str) -> Result<SystemTime, String> {
+    match text.parse() {
+        Ok(seconds) => UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or_else(|| "is too late".to_owned()),
+        Err(_) => {
+            humantime::parse_rfc3339(text).map_err(|error| format!("{error}, write it as in 2026-05-01T03:00:00Z"))
+        }
+    }
+}
+
+impl OnceArguments {
+    pub(crate) fn options(&self) -> Outcome<Options> {
+        self.times.options(DEFAULT_LOCK_TTL)
+    }
+
+    pub(crate) fn connect(&self) -> Connect {
+        self.times.connect(None)
+    }
+
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+        print_warnings();
+        let Self { name, every, due, retry, times, command } = self;
+        let schedule = due.map_or_else(|| OnceOptions::every(every.unwrap_or_default()), OnceOptions::due);
+        let options = schedule.ttl(times.ttl(DEFAULT_LOCK_TTL)).retry(retry);
+        let starting = async { Ok(client.once_with(&name, options).await?) };
+        let Some(run) = supervisor.limit(starting).await? else { return Ok(ExitCode::SUCCESS) };
+
+        let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
+        let verdict = supervisor.run(Program { command, variables, log: None }, &*run).await;
+        let recorded = match &verdict {
+            Ok(Verdict::Lost { .. }) => return Err(lock_lost(&name, &run)),
+            Ok(Verdict::Exited(status)) if status.success() => run.finish().await,
+            Ok(Verdict::Exited(status)) => run.fail(&format!("exit code {}", failure::code_of(*status))).await,
+            Err(failure) => run.fail(&failure.why).await,
+        };
+        if let Err(error) = recorded {
+            say(&format!("the result of the job {name} may not be recorded: {error}"));
+        }
+        verdict.map(Verdict::exit_code)
+    }
+}
+
+/// Show the last run of each job of `once`
+#[derive(Args)]
+#[command(after_help = "Example: gocore-etcd jobs")]
+pub(crate) struct JobsArguments {
+    /// Forget the last run of this job, so that its period can start again
+    #[arg(long, value_name = "NAME", allow_hyphen_values = true)]
+    reset: Option<String>,
+}
+
+impl JobsArguments {
+    pub(crate) async fn run(self, client: &Client, output: Output) -> Outcome<()> {
+        match self.reset {
+            Some(name) => reset(client, &name).await,
+            None => list(client, output).await,
+        }
+    }
+}
+
+async fn reset(client: &Client, name: &str) -> Outcome<()> {
+    match client.kv().delete(client.key([".gocore", "jobs", name])).await? {
+        0 => Err(Failure::new(failure::NOT_FOUND, format!("there is no job {name} below {}", client.prefix()))),
+        _ => Ok(()),
+    }
+}
+
+async fn list(client: &Client, output: Output) -> Outcome<()> {
+    print_warnings();
+    let jobs = client.jobs().await?;
+    if output.json {
+        return output::json(&jobs.iter().map(to_json).collect::<Vec<_>>());
+    }
+    if jobs.is_empty() {
+        // Programs may use another prefix than this command.
+        say(&format!("no jobs below {}", client.prefix()));
+    }
+    let rows: Vec<_> = jobs.into_iter().map(row).collect();
+    output.list(&rows, ["JOB", "DUE", "HOST", "STARTED", "DURATION", "RESULT"], Clone::clone)
+}
+
+fn row(Job { name, due, state, reason, attempt, host, started, duration, .. }: Job) -> [String; 6] {
+    let mut result = state.as_str().to_owned();
+    if !reason.is_empty() {
+        result += &format!(": {reason}");
+    }
+    if attempt > 1 {
+        result += &format!(" (attempt {attempt})");
+    }
+    let duration = duration.map(|duration| humantime::format_duration(duration).to_string()).unwrap_or_default();
+    [name, date(due), host, humantime::format_rfc3339_seconds(started).to_string(), duration, result]
+}
+
+fn to_json(job: &Job) -> serde_json::Value {
+    json!({
+        "name": job.name,
+        "due": date(job.due),
+        "state": job.state.as_str(),
+        "reason": job.reason,
+        "attempt": job.attempt,
+        "host": job.host,
+        "pid": job.pid,
+        "started": date(job.started),
+        "duration": job.duration.map(|duration| duration.as_secs_f64()),
+        "token": job.token,
+    })
+}
+
+/// A time in UTC, with milliseconds if it has any.
+fn date(time: SystemTime) -> String {
+    humantime::format_rfc3339_millis(time).to_string().replace(".000Z", "Z")
+}
+
+/// Prints the library's warnings about jobs as messages of this program.
+fn print_warnings() {
+    let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new("gocore_etcd_core::lock::job=warn"));
+    // This fails if -v has installed the whole log, which includes them.
+    drop(log.without_time().with_level(false).with_target(false).with_writer(|| Messages).try_init());
+}
+
+/// Each write is one line of the log.
+struct Messages;
+
+impl io::Write for Messages {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        say(String::from_utf8_lossy(line).trim());
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,74 @@
+//! `gocore-etcd once` and `jobs`, and shared locks.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use gocore_etcd_core::{LockOptions, OnceOptions};
+use serde_json::{Value, json};
+
+use crate::shell::Shell;
+
+async fn listed(shell: &Shell, command: &str) -> Value {
+    serde_json::from_str(&shell.run(&[command, "--json"]).await.out).unwrap()
+}
+
+#[tokio::test]
+async fn of_three_hosts_one_runs_the_command_and_the_others_are_silent() {
+    let shell = Shell::open().await;
+    let host = || shell.run(&["once", "a", "--every", "20000days", "--", "sh", "-c", "echo $GOCORE_ETCD_JOB_DUE"]);
+    let hosts = <[_; 3]>::from(tokio::join!(host(), host(), host()));
+    assert!(hosts.iter().all(|host| host.code == 0 && host.err.is_empty()), "{hosts:?}");
+    assert_eq!(hosts.map(|host| host.out).concat(), "2024-10-04T00:00:00Z\n");
+    let job = &listed(&shell, "jobs").await[0];
+    assert_eq!([&job["name"], &job["due"], &job["state"]], ["a", "2024-10-04T00:00:00Z", "succeeded"]);
+    assert!(job["duration"].is_number(), "{job}");
+}
+
+#[tokio::test]
+async fn a_failure_is_recorded_and_repeated_only_with_retry() {
+    let shell = Shell::open().await;
+    let fails = ["once", "a", "--due", "60", "--", "sh", "-c", "exit 3"];
+    assert_eq!((shell.run(&fails).await.code, shell.run(&fails).await.code), (3, 0));
+    assert!(shell.run(&["jobs"]).await.out.contains("failed: exit code 3"));
+    let retry =
+        async |command| shell.run(&["once", "a", "--due", "1970-01-01T00:01:00Z", "--retry", "--", command]).await;
+    assert_eq!((retry("/missing").await.code, retry("true").await.code, retry("false").await.code), (127, 0, 0));
+    assert!(shell.run(&["jobs"]).await.out.contains("succeeded (attempt 3)"));
+}
+
+#[tokio::test]
+async fn an_earlier_run_is_a_warning_and_a_future_one_an_error_until_it_is_reset() {
+    let shell = Shell::open().await;
+    let hourly = async || shell.run(&["once", "a", "--every", "1h", "--", "echo", "started"]).await;
+    let earlier = shell.client.once_with("a", OnceOptions::due(UNIX_EPOCH)).await.unwrap().unwrap();
+    let skipped = hourly().await;
+    assert_eq!((skipped.code, skipped.out.as_str(), skipped.err.lines().count()), (0, "", 1), "{skipped:?}");
+    assert!(skipped.err.starts_with("gocore-etcd: a job was not started: an earlier run"), "{skipped:?}");
+    earlier.finish().await.unwrap();
+
+    assert_eq!(shell.run(&["once", "a", "--due", "2999-01-01T00:00:00Z", "--", "true"]).await.code, 0);
+    let refused = hourly().await;
+    assert_eq!((refused.code, refused.out.as_str()), (65, ""), "{refused:?}");
+    let reset: Vec<_> = refused.err.split('`').nth(1).unwrap().split(' ').skip(1).collect();
+    assert_eq!((shell.run(&reset).await.code, shell.run(&reset).await.code), (0, 66));
+    assert_eq!(hourly().await.out, "started\n");
+}
+
+#[tokio::test]
+async fn a_lock_is_shared_with_readers_or_up_to_a_limit() {
+    let shell = Shell::open().await;
+    let mut held = Vec::new();
+    for options in [LockOptions::new().shared(true), LockOptions::new().limit(2)] {
+        held.push(shell.client.lock_with("a", Duration::ZERO, options).await.unwrap());
+    }
+    for (option, code) in [("--shared", 0), ("--limit=3", 0), ("--limit=2", 75), ("--limit=1", 75), ("--limit=0", 64)] {
+        for timeout in ["0", if code == 0 { "1m" } else { "200ms" }] {
+            let finished = shell.run(&["lock", "a", option, "--timeout", timeout, "--", "true"]).await;
+            assert!(
+                finished.code == code && (code != 64 || finished.err.contains("--limit")),
+                "{option}: {finished:?}"
+            );
+        }
+    }
+    let locks = listed(&shell, "locks").await;
+    assert_eq!(json!([locks[0]["shared"], locks[1]["state"], locks[1]["limit"]]), json!([true, "held", 2]));
+}

@@ -1,0 +1,81 @@
+//! Watches the predecessors that a contender waits for.
+
+use std::collections::HashMap;
+
+use futures_util::future::{BoxFuture, FutureExt, select_all};
+
+use crate::key_value::KeyValue;
+use crate::keyspace::only_segment;
+use crate::range::Range;
+use crate::watch::{Change, Update, Watches};
+
+/// Up to this many predecessors get a watch each, so that a release wakes only those who wait for that key. For more,
+/// one watch of the whole queue is cheaper.
+const MAX_WATCHED_KEYS: usize = 32;
+
+/// The watches of one waiting contender. They stay open between two reads of the queue, because a new watch may cost a
+/// request.
+pub(super) struct BlockerWatches<'a> {
+    watches: &'a Watches,
+    queue: &'a str,
+    /// The create revision of the contender's own key.
+    mine: i64,
+    /// Each future completes when its key is gone.
+    open: Vec<(KeyValue, BoxFuture<'a, ()>)>,
+}
+
+impl<'a> BlockerWatches<'a> {
+    pub(super) fn new(watches: &'a Watches, queue: &'a str, mine: i64) -> Self {
+        Self { watches, queue, mine, open: Vec::new() }
+    }
+
+    /// Waits until it is worth reading the queue again. `blockers` is not empty, and was read at the revision `seen`.
+    pub(super) async fn wait(&mut self, blockers: Vec<KeyValue>, seen: i64) {
+        if blockers.len() > MAX_WATCHED_KEYS {
+            self.open.clear();
+            let limit = blockers.len();
+            drop(blockers);
+            return Box::pin(self.fewer_predecessors_than(limit)).await;
+        }
+        self.open.retain(|(watched, _)| blockers.contains(watched));
+        for blocker in blockers {
+            if self.open.iter().all(|(watched, _)| *watched != blocker) {
+                let (watches, key, created) = (self.watches, blocker.key.clone(), blocker.create_revision);
+                self.open
+                    .push((blocker, async move { watches.gone_from_now(&key, seen, Some(created)).await }.boxed()));
+            }
+        }
+        let ((), gone, _) = select_all(self.open.iter_mut().map(|(_, gone)| gone)).await;
+        drop(self.open.swap_remove(gone));
+    }
+
+    /// Counts the predecessors with a watch of the queue. 1 request for its snapshot.
+    async fn fewer_predecessors_than(&mut self, limit: usize) {
+        let mut watch = self.watches.snapshot_and_watch(Range::prefix(self.queue));
+        let (queue, mine) = (self.queue, self.mine);
+        let is_predecessor =
+            |kv: &KeyValue| kv.create_revision < mine && only_segment(queue.as_bytes(), &kv.key).is_some();
+        let mut predecessors = HashMap::new();
+        loop {
+            match watch.next().await {
+                Update::Resync(snapshot) => {
+                    let kvs = snapshot.kvs.into_iter().filter(is_predecessor);
+                    predecessors = kvs.map(|kv| (kv.key, kv.create_revision)).collect();
+                }
+                Update::Events { changes, .. } => {
+                    for change in changes {
+                        // A coalesced put of a new incarnation hides the delete of the old one.
+                        let created = predecessors.get(change.key());
+                        if !matches!(&change, Change::Put { kv, .. } if created == Some(&kv.create_revision)) {
+                            predecessors.remove(change.key());
+                        }
+                    }
+                }
+                Update::Connected(_) => continue,
+            }
+            if predecessors.len() < limit {
+                return;
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Lists the holders and waiters of locks and elections. Any client can do this.
+
+use crate::client::Client;
+use crate::contender::{Contender, ContenderKind, listing};
+use crate::error::{ErrorKind, Result};
+use crate::keyspace;
+
+const OP: &str = "contenders.list";
+
+impl Client {
+    /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist,
+    /// the contenders of the lock come first. If the user may read only locks or only elections, those are listed.
+    ///
+    /// 2 requests and no proposal, and 1 request for each 100 sessions of the contenders.
+    ///
+    /// # Errors
+    /// InvalidArgument for `name`. Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// for holder in client.contenders("exports").await?.iter().filter(|contender| contender.holds) {
+    ///     println!("process {} on {}", holder.pid, holder.host);
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn contenders(&self, name: &str) -> Result<Vec<Contender>> {
+        let of = |kind| Box::pin(self.contenders_of(kind, Some(name)));
+        match tokio::join!(of(ContenderKind::Lock), of(ContenderKind::Election)) {
+            (Ok(locks), Ok(elections)) => Ok([locks, elections].concat()),
+            (Ok(permitted), Err(error)) | (Err(error), Ok(permitted))
+                if error.kind() == ErrorKind::PermissionDenied =>
+            {
+                Ok(permitted)
+            }
+            (Err(error), _) | (_, Err(error)) => Err(error),
+        }
+    }
+
+    /// As [`Client::contenders`], for either locks or elections. Without a name, it lists the contenders of all of
+    /// them, sorted by name.
+    ///
+    /// # Errors
+    /// Those of [`Client::contenders`].
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn contenders_of(&self, kind: ContenderKind, name: Option<&str>) -> Result<Vec<Contender>> {
+        let name = name.map(|name| keyspace::name(OP, "name", name)).transpose()?;
+        self.check_open(OP)?;
+        listing::list(&self.kv_client().clone().named(OP), self.keyspace(), kind, name).await
+    }
+}

@@ -1,0 +1,230 @@
+//! Jobs that start once in a period, on whichever host asks first.
+//!
+//! A run holds the ordinary lock of the job's name, so runs never overlap. The job's record,
+//! `{prefix}/.gocore/jobs/{name}`, has no lease and describes the last run. A run starts only after a transaction has
+//! written its due time there. That transaction requires the lock, and the record as it was read.
+//!
+//! # Guarantees
+//! A due time is started at most once, unless [`OnceOptions::retry`] is set, and never after a later one. This does not
+//! depend on clocks. A host that fails after the claim leaves an interrupted run. A cluster that is restored from a
+//! backup forgets the runs since the backup.
+
+use std::time::{Duration, SystemTime};
+
+use crate::client::Client;
+use crate::contender::{AcquireRequest, Mode};
+use crate::error::{Error, Result};
+use crate::keyspace;
+use crate::lease::Ttl;
+use crate::monitoring::Kind;
+use crate::time::{Backoff, Deadline, wall_clock};
+
+mod listing;
+mod record;
+mod run;
+mod store;
+
+pub use self::listing::{Job, JobState};
+use self::record::{Period, Record, Verdict, millis};
+pub use self::run::Run;
+use self::store::{JobStore, Written};
+
+const OP: &str = "job.once";
+
+/// How long to wait for a holder of the lock that has no run in the record. It is probably about to claim the period.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(250);
+
+/// When a job is due, and how it runs. For [`Client::once_with`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub struct OnceOptions {
+    schedule: Schedule,
+    ttl: Duration,
+    retry: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Schedule {
+    Every(Duration),
+    Due(SystemTime),
+}
+
+impl OnceOptions {
+    /// The job is due at each multiple of `period` since 1970 in UTC. The call is for the last such time by this
+    /// host's clock. The period counts in whole milliseconds, and is at least one.
+    pub fn every(period: Duration) -> Self {
+        Self { schedule: Schedule::Every(period), ttl: Duration::ZERO, retry: false }
+    }
+
+    /// The call is for this due time, which a scheduler with a calendar has computed. All hosts must pass the same
+    /// time, to the millisecond. The call does not wait for it.
+    pub fn due(time: SystemTime) -> Self {
+        Self { schedule: Schedule::Due(time), ttl: Duration::ZERO, retry: false }
+    }
+
+    /// The TTL of the run's lock, as for [`Client::lock`].
+    pub fn ttl(mut self, ttl: Duration) -> Self {
+        self.ttl = ttl;
+        self
+    }
+
+    /// Whether to start the period again if its last run has failed or was interrupted. Off by default.
+    pub fn retry(mut self, retry: bool) -> Self {
+        self.retry = retry;
+        self
+    }
+
+    fn period(&self, now: SystemTime) -> Result<Period> {
+        let now = millis(now).unwrap_or_default();
+        let due = match self.schedule {
+            Schedule::Every(period) => match u64::try_from(period.as_millis()).unwrap_or(u64::MAX) {
+                0 => return Err(Error::invalid(OP, "every", "must be at least 1 ms")),
+                period => now - now % period,
+            },
+            Schedule::Due(time) => {
+                millis(time).ok_or_else(|| Error::invalid(OP, "due", "must be in the years 1970 to 9999"))?
+            }
+        };
+        Ok(Period { due, now, retry: self.retry })
+    }
+}
+
+impl Client {
+    /// Starts the job `name` if no host has started it in this period, else returns None.
+    ///
+    /// - `name`: as for [`Client::lock`]. The run holds the lock of this name.
+    /// - `every`: the length of a period, see [`OnceOptions::every`].
+    ///
+    /// If an earlier run is still in progress, or somebody else holds the lock, the call logs a warning and returns
+    /// None. The period stays unclaimed, so a later call can start it. Missed periods are not made up for.
+    ///
+    /// 1 request and no proposal if the period was started, else 4 requests and 2 proposals; more for a new TTL, as for
+    /// [`Client::lock`]. The whole call has the client's request timeout.
+    ///
+    /// # Errors
+    /// - InvalidArgument: `name` or `every` is invalid. Nothing was sent.
+    /// - Malformed: the job's record cannot be read, or is due more than 5 minutes in the future. The error names the
+    ///   command that resets it.
+    /// - Those of [`Client::try_lock`]. The period may then be claimed without a run, and counts as interrupted.
+    ///
+    /// # Cancel safety
+    /// When the future is dropped, the lock is released in the background. The period may count as interrupted.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// if let Some(run) = client.once("report", std::time::Duration::from_secs(3600)).await? {
+    ///     println!("the report for {:?}", run.due());
+    ///     run.finish().await?;
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn once(&self, name: &str, every: Duration) -> Result<Option<Run>> {
+        self.once_with(name, OnceOptions::every(every)).await
+    }
+
+    /// As [`Client::once`], with a due time, a TTL or retries.
+    ///
+    /// # Errors
+    /// Those of [`Client::once`].
+    ///
+    /// # Cancel safety
+    /// That of [`Client::once`].
+    pub async fn once_with(&self, name: &str, options: OnceOptions) -> Result<Option<Run>> {
+        self.starting_once(name, options)?.await
+    }
+
+    /// [`Client::once_with`] in two steps: the arguments are checked before it returns, and the future sends the
+    /// requests.
+    pub(crate) fn starting_once(
+        &self,
+        name: &str,
+        options: OnceOptions,
+    ) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
+        let store = JobStore::new(self, keyspace::name(OP, "name", name)?);
+        let (period, ttl) = (options.period(wall_clock())?, Ttl::new(OP, options.ttl, super::DEFAULT_LOCK_TTL)?);
+        self.check_open(OP)?;
+        // Boxed because the future is large, and callers move it.
+        Ok(Box::pin(start(store, period, ttl)))
+    }
+}
+
+/// Takes the lock and claims the period, unless the period was started or the lock stays taken.
+async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>> {
+    let (client, job) = (store.client.clone(), store.name.as_str());
+    let timeout = client.kv_client().request_timeout();
+    let (deadline, patience) = (Deadline::after(timeout), Deadline::after(CLAIM_TIMEOUT.min(timeout / 2)));
+    let key = client.keyspace().lock(job);
+    let request = AcquireRequest {
+        op: OP,
+        kind: Kind::Lock,
+        mode: Mode::Exclusive,
+        key: &key,
+        value: b"",
+        ttl,
+        deadline,
+        places: None,
+    };
+    let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+    let mut is_taken = false;
+    let (owner, mut stored) = loop {
+        let stored = store.read(OP, deadline).await?;
+        if !is_open(&store, period, stored.record.as_ref())? {
+            return Ok(None);
+        }
+        if is_taken {
+            if let Some(last) = stored.record.as_ref().filter(|last| last.end.is_none())
+                && client
+                    .contender_queue()
+                    .owner(OP, &key, deadline)
+                    .await?
+                    .is_some_and(|kv| kv.create_revision == last.token)
+            {
+                if last.due < period.due {
+                    tracing::warn!(job, host = last.host, "a job was not started: an earlier run is still in progress");
+                }
+                return Ok(None);
+            }
+            if patience.has_passed() {
+                tracing::warn!(job, "a job was not started: somebody else holds its lock");
+                return Ok(None);
+            }
+            backoff.pause().await;
+        }
+        match client.contender_queue().try_acquire(request).await? {
+            Some(owner) => break (owner, stored),
+            None => is_taken = true,
+        }
+    };
+    // The record was read without the lock, so another run may have come and gone since.
+    loop {
+        let claim = Record::claim(period, owner.token(), stored.record.as_ref());
+        match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {
+            Written::At(_) if !owner.is_held() => return Err(owner.lost(OP).with_maybe_applied(true)),
+            Written::At(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
+            Written::Changed(current) => stored = current,
+        }
+        if !is_open(&store, period, stored.record.as_ref())? {
+            // Dropping the owner releases the lock in the background.
+            return Ok(None);
+        }
+    }
+}
+
+/// Whether the period may be started after the run `last`, once that no longer holds the lock.
+fn is_open(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
+    let Some(last) = last else { return Ok(true) };
+    match period.after(last) {
+        Verdict::Open => Ok(true),
+        Verdict::Started => Ok(false),
+        Verdict::Ahead(by) => {
+            let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
+            let why =
+                format!("the last run is due {seconds} s in the future: check the clocks here and on host {host}");
+            Err(store.unusable(OP, &why))
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Lists the last run of each job. Any client can do this.
+
+use std::time::{Duration, SystemTime};
+
+use super::record::{End, Record, time};
+use super::store::JobStore;
+use crate::client::Client;
+use crate::error::Result;
+use crate::keyspace::only_segment;
+use crate::range::Range;
+
+const OP: &str = "job.list";
+
+/// The state of a job's last run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JobState {
+    /// It holds the lock and has no result yet.
+    Running,
+    /// It has finished.
+    Succeeded,
+    /// It has reported a failure.
+    Failed,
+    /// It has no result, and no longer holds the lock.
+    Interrupted,
+}
+
+impl JobState {
+    /// `running`, `succeeded`, `failed` or `interrupted`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Running => "running",
+            Self::Succeeded => "succeeded",
+            Self::Failed => "failed",
+            Self::Interrupted => "interrupted",
+        }
+    }
+}
+
+/// The last run of a job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Job {
+    /// The name of the job.
+    pub name: String,
+    /// The due time of the run.
+    pub due: SystemTime,
+    /// Whether it is in progress, and otherwise its result.
+    pub state: JobState,
+    /// Why it failed. Empty in other states.
+    pub reason: String,
+    /// 1 for the first run of this due time.
+    pub attempt: u32,
+    /// The name of the host that ran it. Empty if it is unknown.
+    pub host: String,
+    /// The id of the process that ran it.
+    pub pid: u32,
+    /// When it started, by the clock of its host.
+    pub started: SystemTime,
+    /// How long it took. None while it runs, and if it was interrupted.
+    pub duration: Option<Duration>,
+    /// The fencing token of its lock.
+    pub token: i64,
+}
+
+impl Client {
+    /// Lists the last run of each job of [`Client::once`], sorted by name. A record that cannot be read is left out,
+    /// with a warning in the log.
+    ///
+    /// 1 request and no proposal, and 1 request for each run without a result.
+    ///
+    /// # Errors
+    /// Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn jobs(&self) -> Result<Vec<Job>> {
+        self.check_open(OP)?;
+        let kv_client = self.kv_client().clone().named(OP);
+        let root = self.keyspace().job("") + "/";
+        let records = kv_client.list_all(Range::prefix(root.as_str())).await?;
+        let mut jobs = Vec::new();
+        for kv in records.kvs {
+            let name = String::from_utf8_lossy(kv.key.get(root.len()..).unwrap_or_default()).into_owned();
+            let stored = JobStore::new(self, &name).parse(OP, Some(kv));
+            let stored = stored.inspect_err(|error| tracing::warn!(%error, "a job is not listed"));
+            let Some(record) = stored.ok().and_then(|stored| stored.record) else { continue };
+            let Record { due, token, attempt, host, pid, started, end } = record;
+            let duration = end.as_ref().map(|end| Duration::from_millis(end.duration.min(i64::MAX as u64 / 1_000_000)));
+            let (state, reason) = match end {
+                Some(End { failure: None, .. }) => (JobState::Succeeded, String::new()),
+                Some(End { failure: Some(reason), .. }) => (JobState::Failed, reason),
+                None => {
+                    // At the same revision, so that a run that finishes meanwhile does not look interrupted.
+                    let queue = self.keyspace().lock(&name) + "/";
+                    let range = Range::prefix(queue.as_str()).at_revision(records.revision).created_until(token);
+                    let keys = kv_client.list(range.keys_only()).await?.kvs;
+                    let holds = keys
+                        .iter()
+                        .any(|kv| kv.create_revision == token && only_segment(queue.as_bytes(), &kv.key).is_some());
+                    (if holds { JobState::Running } else { JobState::Interrupted }, String::new())
+                }
+            };
+            jobs.push(Job {
+                name,
+                due: time(due),
+                state,
+                reason,
+                attempt,
+                host,
+                pid,
+                started: time(started),
+                duration,
+                token,
+            });
+        }
+        Ok(jobs)
+    }
+}

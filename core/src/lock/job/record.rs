@@ -1,0 +1,91 @@
+//! The record of a job's last run, and the decision whether a period may start after it. No I/O.
+
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use crate::session::{LAST_SECOND, Process};
+
+/// How far a record may be ahead of this host, in milliseconds, before it counts as the result of a wrong clock.
+const MAX_CLOCK_SKEW: u64 = 5 * 60 * 1000;
+
+const LAST_MILLISECOND: u64 = LAST_SECOND * 1000;
+
+/// The milliseconds since 1970. None before that year, and after 9999.
+pub(super) fn millis(time: SystemTime) -> Option<u64> {
+    let millis = time.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_millis();
+    u64::try_from(millis).ok().filter(|millis| *millis <= LAST_MILLISECOND)
+}
+
+/// The reverse of [`millis`]. A stored value may be out of range.
+pub(super) fn time(millis: u64) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_millis(millis.min(LAST_MILLISECOND))
+}
+
+/// The last run of a job, as JSON in etcd. Times are milliseconds since 1970.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct Record {
+    #[serde(rename = "due_ms")]
+    pub(super) due: u64,
+    /// The token of the run's lock. It makes the record unique, and shows whether the run still holds the lock.
+    pub(super) token: i64,
+    /// 1 for the first run of this due time.
+    pub(super) attempt: u32,
+    pub(super) host: String,
+    pub(super) pid: u32,
+    #[serde(rename = "started_ms")]
+    pub(super) started: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) end: Option<End>,
+}
+
+/// How a run has ended.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct End {
+    #[serde(rename = "duration_ms")]
+    pub(super) duration: u64,
+    /// Why it failed. None if it succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) failure: Option<String>,
+}
+
+impl Record {
+    /// The record with which this process starts `period` after the run `last`.
+    pub(super) fn claim(period: Period, token: i64, last: Option<&Record>) -> Self {
+        let earlier_attempts = last.filter(|last| last.due == period.due).map_or(0, |last| last.attempt);
+        let Process { host, pid, .. } = Process::current();
+        let attempt = earlier_attempts.saturating_add(1);
+        Self { due: period.due, token, attempt, host, pid, started: period.now, end: None }
+    }
+}
+
+/// The period that a call wants to start. Times are milliseconds since 1970.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Period {
+    pub(super) due: u64,
+    pub(super) now: u64,
+    pub(super) retry: bool,
+}
+
+/// Whether a period may start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Open,
+    /// This period or a later one was started.
+    Started,
+    /// The last run is due this long from now, so it would block the job until then.
+    Ahead(Duration),
+}
+
+impl Period {
+    pub(super) fn after(self, last: &Record) -> Verdict {
+        let has_succeeded = last.end.as_ref().is_some_and(|end| end.failure.is_none());
+        if last.due < self.due || (last.due == self.due && self.retry && !has_succeeded) {
+            Verdict::Open
+        } else if last.due > self.due.max(self.now) + MAX_CLOCK_SKEW {
+            Verdict::Ahead(Duration::from_millis(last.due - self.now))
+        } else {
+            Verdict::Started
+        }
+    }
+}

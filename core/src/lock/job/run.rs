@@ -1,0 +1,131 @@
+//! A run of a job, from its claim until its result is recorded.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use super::record::{End, Record, time};
+use super::store::{JobStore, Written};
+use crate::contender::Owner;
+use crate::error::Result;
+use crate::lock::Lock;
+use crate::time::BootTime;
+
+/// How many characters of the reason for a failure are stored.
+const MAX_REASON: usize = 200;
+
+/// A started run of a job. It holds the job's lock, and dereferences to that [`Lock`]: it has a token, guards writes
+/// and can be lost.
+///
+/// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before, it counts as interrupted.
+pub struct Run {
+    lock: Arc<Lock>,
+    store: JobStore,
+    claim: Record,
+    /// The mod revision of the claim.
+    revision: i64,
+    started: BootTime,
+    ending: tokio::sync::Mutex<Ending>,
+}
+
+/// How far recording the result has come.
+#[derive(Default)]
+struct Ending {
+    /// The result that the first call gave. Later calls send the same, so that they recognize it in etcd.
+    end: Option<End>,
+    is_recorded: bool,
+}
+
+impl Run {
+    pub(super) fn new(store: JobStore, owner: Owner, claim: Record, revision: i64) -> Self {
+        let lock = Arc::new(Lock::new(owner, store.client.clone()));
+        Self { lock, store, claim, revision, started: BootTime::now(), ending: Default::default() }
+    }
+
+    /// The due time that this run is for.
+    pub fn due(&self) -> SystemTime {
+        time(self.claim.due)
+    }
+
+    /// 1 for the first run of this due time, and more for [retries](super::OnceOptions::retry).
+    pub fn attempt(&self) -> u32 {
+        self.claim.attempt
+    }
+
+    /// Records that the run has succeeded, and releases the lock. Idempotent: the result of the first call of `finish`
+    /// or [`Run::fail`] is the one that counts.
+    ///
+    /// 2 requests, 2 proposals.
+    ///
+    /// # Errors
+    /// Lost if the lock was lost or released before. Unavailable or DeadlineExceeded if etcd is unavailable; the lock
+    /// is then released in the background. After an error, the run may count as interrupted.
+    ///
+    /// # Cancel safety
+    /// When the future is dropped, the result may or may not be recorded. Call again, or drop the run.
+    pub async fn finish(&self) -> Result<()> {
+        Box::pin(self.end("job.finish", None)).await
+    }
+
+    /// As [`Run::finish`], but records that the run has failed. The first 200 characters of `reason` are stored.
+    ///
+    /// # Errors
+    /// Those of [`Run::finish`].
+    ///
+    /// # Cancel safety
+    /// That of [`Run::finish`].
+    pub async fn fail(&self, reason: &str) -> Result<()> {
+        Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON).collect()))).await
+    }
+
+    async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
+        let (owner, deadline) = (self.lock.owner(), self.store.client.kv_client().deadline());
+        let mut ending = self.ending.lock().await;
+        if !ending.is_recorded {
+            let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let end = ending.end.get_or_insert(End { duration, failure }).clone();
+            let record = Record { end: Some(end), ..self.claim.clone() };
+            match self.store.replace(op, owner, self.revision, &record, deadline).await {
+                Ok(Written::At(_)) => {}
+                // Releasing shows whether the lock was lost, and another run has started.
+                Ok(Written::Changed(_)) => {
+                    tracing::info!(job = self.store.name, "a job's record changed during its run")
+                }
+                Err(error) => {
+                    owner.release_in_background();
+                    return Err(error);
+                }
+            }
+            ending.is_recorded = true;
+        }
+        drop(ending);
+        owner.release(op).await
+    }
+
+    /// The lock, for a handle of its own in C.
+    #[cfg(feature = "bridge")]
+    pub(crate) fn shared_lock(&self) -> Arc<Lock> {
+        self.lock.clone()
+    }
+}
+
+impl Deref for Run {
+    type Target = Lock;
+
+    fn deref(&self) -> &Lock {
+        &self.lock
+    }
+}
+
+impl From<&Run> for crate::txn::Guard {
+    fn from(run: &Run) -> Self {
+        run.guard()
+    }
+}
+
+impl fmt::Debug for Run {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Run").field("due", &self.due()).field("lock", &self.lock).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,126 @@
+//! Reads and writes the record of one job.
+
+use super::record::Record;
+use crate::client::Client;
+use crate::contender::Owner;
+use crate::error::{Error, ErrorKind, Result};
+use crate::key_value::KeyValue;
+use crate::keyspace::DEFAULT_PREFIX;
+use crate::kv_client::WRITE_TIMEOUT;
+use crate::time::Deadline;
+use crate::transport::CallKind;
+use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
+
+/// Access to the record of one job. Keeps the client alive.
+pub(super) struct JobStore {
+    pub(super) client: Client,
+    pub(super) name: String,
+    key: String,
+}
+
+/// The record as it is in etcd.
+pub(super) struct Stored {
+    /// None if the job has never run, or was reset.
+    pub(super) record: Option<Record>,
+    /// The mod revision of the record. 0 if there is none.
+    pub(super) revision: i64,
+}
+
+/// The result of replacing the record.
+pub(super) enum Written {
+    /// Our record is stored, with this mod revision.
+    At(i64),
+    /// Somebody else has changed the record. Ours was not written.
+    Changed(Stored),
+}
+
+impl JobStore {
+    pub(super) fn new(client: &Client, name: &str) -> Self {
+        Self { client: client.clone(), name: name.to_owned(), key: client.keyspace().job(name) }
+    }
+
+    /// 1 request.
+    pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<Stored> {
+        let found = self.client.kv_client().clone().named(op).until(deadline).get(self.key.as_str().into()).await?;
+        self.parse(op, found)
+    }
+
+    pub(super) fn parse(&self, op: &'static str, found: Option<KeyValue>) -> Result<Stored> {
+        let Some(found) = found else { return Ok(Stored { record: None, revision: 0 }) };
+        let record = serde_json::from_slice(&found.value)
+            .map_err(|error| self.unusable(op, &format!("the record cannot be read at column {}", error.column())))?;
+        Ok(Stored { record: Some(record), revision: found.mod_revision })
+    }
+
+    /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
+    ///
+    /// The transaction may be sent twice: once a copy was applied, the revision is another one. A copy that arrives
+    /// after the lock was released is refused by the guard. No other run writes the same value, so the answer to a
+    /// later copy shows whether an earlier one was applied.
+    ///
+    /// # Errors
+    /// `Lost` if the lock is no longer held. Otherwise those of a transaction.
+    pub(super) async fn replace(
+        &self,
+        op: &'static str,
+        owner: &Owner,
+        revision: i64,
+        record: &Record,
+        deadline: Deadline,
+    ) -> Result<Written> {
+        let value =
+            serde_json::to_vec(record).map_err(|error| Error::new(ErrorKind::Internal, op).with_source(error))?;
+        let (cmp, with) = if mistake!("period-claimed-twice") { (Cmp::Greater, -1) } else { (Cmp::Equal, revision) };
+        let txn = Txn::new()
+            .guarded_by(owner.guard())
+            .when(Compare::mod_revision(self.key.as_str(), cmp, with))
+            .then(Op::put(self.key.as_str(), value.as_slice()))
+            .otherwise(Op::get(self.key.as_str()));
+        let kv_client = self.client.kv_client().clone().named(op);
+        let commit = async |deadline| {
+            let kv_client = kv_client.clone().until(deadline);
+            owner.while_held(op, kv_client.commit(txn.clone(), CallKind::Repeatable)).await
+        };
+        owner.check_held(op)?;
+        // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
+        let result = match commit(deadline.min(Deadline::after(WRITE_TIMEOUT))).await {
+            Err(first) if first.is_retryable() && !deadline.has_passed() => commit(deadline).await.map_err(|second| {
+                let maybe_applied = first.maybe_applied() || second.maybe_applied();
+                second.with_maybe_applied(maybe_applied)
+            }),
+            result => result,
+        }?;
+        if result.succeeded {
+            return Ok(Written::At(result.revision));
+        }
+        match result.results.into_iter().flat_map(OpResult::into_kvs).next() {
+            Some(found) if found.value == value => Ok(Written::At(found.mod_revision)),
+            // The record is unchanged, so it was the guard that failed.
+            found if found.as_ref().map_or(0, |found| found.mod_revision) == revision => {
+                owner.found_gone();
+                Err(owner.lost(op))
+            }
+            found => self.parse(op, found).map(Written::Changed),
+        }
+    }
+
+    /// The error for a record that blocks the job until somebody resets it.
+    pub(super) fn unusable(&self, op: &'static str, why: &str) -> Error {
+        let prefix = match self.client.prefix() {
+            DEFAULT_PREFIX => String::new(),
+            prefix => format!(" --prefix {}", shell_word(prefix)),
+        };
+        let command = format!("gocore-etcd{prefix} jobs --reset {}", shell_word(&self.name));
+        Error::new(ErrorKind::Malformed, op)
+            .with_key(&self.key)
+            .with_detail(format!("{why}; `{command}` resets the job"))
+    }
+}
+
+/// Quotes `word` for a shell, if it needs that.
+fn shell_word(word: &str) -> String {
+    match word.chars().all(|c| c.is_ascii_alphanumeric() || "/-_.:".contains(c)) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}

@@ -1,0 +1,36 @@
+//! The value of a session's record: it describes the process, for people who inspect locks.
+
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use crate::time::unix_seconds;
+
+/// The last second of the year 9999. Dates in other languages end there.
+pub(crate) const LAST_SECOND: u64 = 253_402_300_799;
+
+/// A process that uses this library.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Process {
+    pub(crate) host: String,
+    pub(crate) pid: u32,
+    pub(crate) program: String,
+    /// When the record was made, in seconds since 1970.
+    since: u64,
+}
+
+impl Process {
+    /// This process.
+    pub(crate) fn current() -> Self {
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        let path = std::env::current_exe().unwrap_or_default();
+        let program = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        Self { host: host.trim().to_owned(), pid: std::process::id(), program, since: unix_seconds() }
+    }
+
+    /// When the record was made. None if it has no valid time.
+    pub(crate) fn since(&self) -> Option<SystemTime> {
+        (1..LAST_SECOND).contains(&self.since).then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(self.since))
+    }
+}

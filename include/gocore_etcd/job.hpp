@@ -1,0 +1,252 @@
+// Jobs that start once in a period, on whichever host asks first. What is guaranteed under which conditions: see the
+// section "Jobs" of gocore_etcd.h.
+#ifndef GOCORE_ETCD_JOB_HPP
+#define GOCORE_ETCD_JOB_HPP
+
+#include "contenders.hpp"
+#include "lock.hpp"
+
+#include <optional>
+#include <vector>
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+/// When a job is due, and how it runs. Set either `every` or `due`.
+struct OnceOptions {
+    /// The job is due at each multiple of this period since 1970 in UTC.
+    Milliseconds every{0};
+    /// The due time that the call is for. All hosts must pass the same time, to the millisecond.
+    std::chrono::system_clock::time_point due = {};
+    /// The TTL of the run's lock, as in LockOptions.
+    Milliseconds ttl{0};
+    /// Whether to start the period again if its last run has failed or was interrupted.
+    bool retry = false;
+    Timeout timeout = {};
+};
+
+/// A started run of a job. If it is destroyed or lost before finish or fail, it counts as interrupted.
+class [[nodiscard]] JobRun {
+public:
+    JobRun() noexcept = default;
+    /// Takes ownership of a handle of the C interface.
+    explicit JobRun(gocore_etcd_run *handle) noexcept : handle_(handle), lock_(gocore_etcd_run_lock(handle)) {}
+
+    /// The due time that this run is for.
+    WallTime due() const noexcept { return WallTime(std::chrono::milliseconds(gocore_etcd_run_due_ms(handle_.get()))); }
+    /// 1 for the first run of this due time, and more for retries.
+    int64_t attempt() const noexcept { return gocore_etcd_run_attempt(handle_.get()); }
+    /// The run's lock, for its token, guarded writes and its loss.
+    const Lock &lock() const noexcept { return lock_; }
+
+    /// Records that the run has succeeded, and releases the lock. False on an error.
+    bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
+    /// Records that the run has failed, and releases the lock. False on an error.
+    bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept
+    {
+        const char *text = reason_of(reason, error);
+        return text != nullptr && end(text, timeout, error);
+    }
+    /// As finish, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
+    /// False on an error; then the handler never runs.
+    template <typename Handler> bool finish_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return end_async(nullptr, timeout, std::forward<Handler>(handler), error);
+    }
+    /// As fail, without blocking, like finish_async.
+    template <typename Handler>
+    bool fail_async(const std::string &reason, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        const char *text = reason_of(reason, error);
+        return text != nullptr && end_async(text, timeout, std::forward<Handler>(handler), error);
+    }
+
+    // The same calls with default arguments.
+    bool finish(Error &error) const noexcept { return finish({}, error); }
+    bool fail(const std::string &reason, Error &error) const noexcept { return fail(reason, {}, error); }
+
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    void finish(Timeout timeout = {}) const
+    {
+        detail::thrown([&](Error &error) { return finish(timeout, error); });
+    }
+    void fail(const std::string &reason, Timeout timeout = {}) const
+    {
+        detail::thrown([&](Error &error) { return fail(reason, timeout, error); });
+    }
+    template <typename Handler> void finish_async(Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) { return finish_async(timeout, std::forward<Handler>(handler), error); });
+    }
+    template <typename Handler> void fail_async(const std::string &reason, Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown(
+            [&](Error &error) { return fail_async(reason, timeout, std::forward<Handler>(handler), error); });
+    }
+#endif
+
+private:
+    static const char *reason_of(const std::string &reason, Error &error) noexcept
+    {
+        return detail::text(reason, "invalid argument: reason: must not contain NUL", error);
+    }
+    bool end(const char *failure, Timeout timeout, Error &error) const noexcept
+    {
+        return gocore_etcd_run_finish(handle_.get(), failure, timeout.for_request(), detail::Slot(error)) ==
+               GOCORE_ETCD_STATUS_OK;
+    }
+    template <typename Handler>
+    bool end_async(const char *failure, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+            return gocore_etcd_run_finish_async(handle_.get(), failure, timeout.for_request(), callback...,
+                                                detail::Slot(error));
+        });
+    }
+
+    detail::Handle<gocore_etcd_run, gocore_etcd_run_free> handle_;
+    Lock lock_;
+};
+
+/// The state of a job's last run.
+enum class JobState : int32_t {
+    running = GOCORE_ETCD_JOB_RUNNING,
+    succeeded = GOCORE_ETCD_JOB_SUCCEEDED,
+    failed = GOCORE_ETCD_JOB_FAILED,
+    /// It has no result, and no longer holds the lock.
+    interrupted = GOCORE_ETCD_JOB_INTERRUPTED,
+};
+
+/// The last run of a job.
+struct Job {
+    std::string name;
+    WallTime due = {};
+    JobState state = JobState::running;
+    /// Why it failed. Empty in other states.
+    std::string reason;
+    /// 1 for the first run of this due time.
+    int64_t attempt = 0;
+    std::string host;
+    int64_t pid = 0;
+    /// By the clock of its host.
+    WallTime started = {};
+    /// 0 while it runs, and if it was interrupted.
+    std::chrono::milliseconds duration{0};
+    /// The fencing token of its lock.
+    int64_t token = 0;
+};
+
+namespace detail {
+
+inline gocore_etcd_once_options plain(const OnceOptions &options) noexcept
+{
+    gocore_etcd_once_options plain = GOCORE_ETCD_ONCE_OPTIONS_INIT;
+    plain.every_ms = options.every.count();
+    plain.due_ms = std::chrono::floor<std::chrono::milliseconds>(options.due.time_since_epoch()).count();
+    plain.ttl_ms = options.ttl.count();
+    plain.retry = options.retry ? 1 : 0;
+    return plain;
+}
+
+inline std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
+{
+    std::vector<Job> jobs(gocore_etcd_job_listing_len(listing));
+    for (size_t index = 0; index < jobs.size(); index++) {
+        const gocore_etcd_job *plain = gocore_etcd_job_listing_job(listing, index);
+        Job &copy = jobs[index];
+        copy.name = string_of(plain, gocore_etcd_job_name);
+        copy.due = WallTime(std::chrono::milliseconds(gocore_etcd_job_due_ms(plain)));
+        copy.state = static_cast<JobState>(gocore_etcd_job_state(plain));
+        copy.reason = string_of(plain, gocore_etcd_job_reason);
+        copy.attempt = gocore_etcd_job_attempt(plain);
+        copy.host = string_of(plain, gocore_etcd_job_host);
+        copy.pid = gocore_etcd_job_pid(plain);
+        copy.started = WallTime(std::chrono::milliseconds(gocore_etcd_job_started_ms(plain)));
+        copy.duration = std::chrono::milliseconds(gocore_etcd_job_duration_ms(plain));
+        copy.token = gocore_etcd_job_token(plain);
+    }
+    return jobs;
+}
+
+} // namespace detail
+
+/// The functions of Client for jobs.
+template <typename Client> class WithJobs {
+public:
+    /// Starts the job `name` if no host has started it in this period. Empty if one has, while an earlier run or
+    /// somebody else holds the lock `name`, and on an error.
+    [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
+                                          Error &error) const noexcept
+    {
+        const gocore_etcd_once_options given = detail::plain(options);
+        const char *text = detail::name_of(name, error);
+        gocore_etcd_run *run = nullptr;
+        if (text != nullptr)
+            gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::Slot(error));
+        return detail::taken_as<JobRun>(run);
+    }
+    /// As once, without blocking. `handler(std::optional<JobRun>, Error)` runs exactly once with the result, possibly
+    /// before this returns. False on an error; then the handler never runs.
+    template <typename Handler>
+    bool once_async(const std::string &name, const OnceOptions &options, Handler &&handler, Error &error) const noexcept
+    {
+        const gocore_etcd_once_options given = detail::plain(options);
+        const char *text = detail::name_of(name, error);
+        if (text == nullptr)
+            return false;
+        return detail::completed<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error, [&](auto... callback) {
+            return gocore_etcd_job_once_async(client(), text, &given, options.timeout.for_request(), callback...,
+                                              detail::Slot(error));
+        });
+    }
+    /// The last run of each job, sorted by name.
+    std::vector<Job> jobs(Timeout timeout, Error &error) const noexcept
+    {
+        gocore_etcd_job_listing *listing = nullptr;
+        gocore_etcd_jobs_list(client(), timeout.for_request(), &listing, detail::Slot(error));
+        const detail::Handle<gocore_etcd_job_listing, gocore_etcd_job_listing_free> held(listing);
+        if (listing == nullptr)
+            return {};
+        return detail::contained(error, [&] { return detail::jobs_of(listing); });
+    }
+    /// As jobs, without blocking. `handler(std::vector<Job>, Error)` runs exactly once with the result, possibly before
+    /// this returns. False on an error; then the handler never runs.
+    template <typename Handler> bool jobs_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return detail::copied_to<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
+                                 detail::jobs_of>(std::forward<Handler>(handler), error, [&](auto... callback) {
+            return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::Slot(error));
+        });
+    }
+
+    // The same call with default arguments.
+    std::vector<Job> jobs(Error &error) const noexcept { return jobs({}, error); }
+
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options) const
+    {
+        return detail::thrown([&](Error &error) { return once(name, options, error); });
+    }
+    template <typename Handler>
+    void once_async(const std::string &name, const OnceOptions &options, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) { return once_async(name, options, std::forward<Handler>(handler), error); });
+    }
+    std::vector<Job> jobs(Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return jobs(timeout, error); });
+    }
+    template <typename Handler> void jobs_async(Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) { return jobs_async(timeout, std::forward<Handler>(handler), error); });
+    }
+#endif
+
+private:
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
+};
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_JOB_HPP

@@ -1,0 +1,33 @@
+"""The description of a job's last run, for the blocking API and asyncio."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """The last run of a job."""
+
+    name: str
+    """The name of the job."""
+    due: datetime
+    """The due time of the run."""
+    state: Literal["running", "succeeded", "failed", "interrupted"]
+    """Whether it is in progress, and otherwise its result. An interrupted run has lost its lock without a result."""
+    reason: str
+    """Why it failed. Empty in other states."""
+    attempt: int
+    """1 for the first run of this due time."""
+    host: str
+    """The name of the host that ran it. Empty if it is unknown."""
+    pid: int
+    """The id of the process that ran it."""
+    started: datetime
+    """When it started, by the clock of its host."""
+    duration: float | None
+    """How long it took, in seconds. None while it runs, and if it was interrupted."""
+    token: int
+    """The fencing token of its lock."""

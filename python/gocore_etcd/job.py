@@ -1,0 +1,84 @@
+"""Blocking jobs that start once in a period, on whichever host asks first."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ._call import run_sync
+from ._calls import job as calls
+from ._calls.client import ClientBase
+from ._releasable import Owned
+from ._time import DEFAULT, Seconds, Timeout
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ._job import Job
+
+
+class Run(calls.RunBase, Owned):
+    """A started run of a job. It holds the job's lock: as a :class:`Lock`, it has a token and can be lost.
+
+    As a context manager it is finished at the end, or recorded as failed with the name of the exception. If it is lost
+    or no longer referenced before it has a result, it counts as interrupted.
+    """
+
+    def finish(self, *, timeout: Timeout = DEFAULT) -> None:
+        """Record that the run has succeeded, and release the lock. The first result of a run is the one that counts.
+
+        Raises:
+            LostError: the lock had been lost before.
+            UnavailableError: etcd is unavailable. The run may then count as interrupted.
+
+        """
+        run_sync(self._release(timeout))
+
+    def fail(self, reason: str = "", *, timeout: Timeout = DEFAULT) -> None:
+        """As :meth:`finish`, but record that the run has failed. The first 200 characters of ``reason`` are stored."""
+        run_sync(self._fail(reason, timeout))
+
+
+class WithJobs(ClientBase):
+    """The methods of a client for jobs."""
+
+    def once(
+        self,
+        name: str,
+        every: Seconds | None = None,
+        *,
+        due: datetime | float | None = None,
+        ttl: Seconds = 30,
+        retry: bool = False,
+        timeout: Timeout = DEFAULT,
+    ) -> Run | None:
+        """Start a job if no host has started it in this period, else return None.
+
+        >>> if run := client.once("hourly-report", every=3600):
+        ...     with run:
+        ...         print("working")
+        working
+
+        While an earlier run or somebody else holds the lock ``name``, the call logs a warning and returns None. The
+        period stays unclaimed, so a later call can start it.
+
+        Args:
+            name: the name of the job. The run holds the lock of this name.
+            every: the job is due at each multiple of this period since 1970 in UTC, in seconds. The call is for the
+                last such time by this host's clock.
+            due: instead of ``every``, the due time that the call is for: a datetime with a time zone, or seconds since
+                1970. All hosts must pass the same time, to the millisecond. The call does not wait for it.
+            ttl: the TTL of the run's lock, as in :meth:`lock`.
+            retry: whether to start the period again if its last run has failed or was interrupted.
+            timeout: how long the call may take, in seconds; at most the client's ``request_timeout``.
+
+        Raises:
+            MalformedError: the job's record cannot be read, or is due more than 5 minutes in the future. The message
+                names the command that resets it.
+            UnavailableError: etcd is unavailable. The period may then count as interrupted.
+
+        """
+        return run_sync(calls.once(self, Run, name, every=every, due=due, ttl=ttl, retry=retry, timeout=timeout))
+
+    def jobs(self, *, timeout: Timeout = DEFAULT) -> list[Job]:
+        """Return the last run of each job, sorted by name. A record that cannot be read is logged and left out."""
+        return run_sync(calls.jobs(self, timeout))

@@ -1,0 +1,45 @@
+//! A period of a job starts once. With retries, it does not start again after it has succeeded.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::SystemTime;
+
+use gocore_etcd_core::Run;
+
+use crate::network::locked;
+use crate::world::broken;
+
+struct LastRun {
+    due: SystemTime,
+    token: i64,
+    has_succeeded: bool,
+}
+
+/// The last run of each job.
+#[derive(Clone, Default)]
+pub struct Periods(Arc<Mutex<HashMap<String, LastRun>>>);
+
+impl Periods {
+    /// Records the start of a run.
+    pub fn starts(&self, name: &str, run: &Run, is_retried: bool) {
+        let started = LastRun { due: run.due(), token: run.token(), has_succeeded: false };
+        let Some(last) = locked(&self.0).insert(run.key().to_owned(), started) else { return };
+        if run.due() < last.due {
+            broken(format!("{name} starts a period of {} after a later one", run.key()));
+        }
+        if run.due() == last.due && (!is_retried || last.has_succeeded) {
+            broken(format!("{name} starts a period of {} a second time", run.key()));
+        }
+    }
+
+    /// Records that `finish` has returned without an error.
+    pub fn succeeded(&self, name: &str, run: &Run) {
+        match locked(&self.0).get_mut(run.key()) {
+            Some(last) if last.token == run.token() => last.has_succeeded = true,
+            Some(last) if last.due == run.due() => {
+                broken(format!("a period of {} was started again, although {name} has finished it", run.key()));
+            }
+            _ => {}
+        }
+    }
+}

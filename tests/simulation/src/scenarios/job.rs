@@ -1,0 +1,61 @@
+//! Hosts with different clocks that all want to run the same jobs.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use gocore_etcd_core::{OnceOptions, Run};
+use tokio::time::sleep;
+
+use super::lock::{REQUEST, Worker, contend};
+use crate::checks::limits::within;
+use crate::checks::periods::Periods;
+use crate::world::World;
+use crate::{chance, say};
+
+const PERIOD: u64 = 2000;
+
+/// The job `a` starts at most once in a period. The job `b` is retried until it succeeds.
+pub(super) async fn run(world: World) {
+    let periods = Periods::default();
+    contend(&world, move |worker| work(worker, periods.clone())).await;
+}
+
+async fn work(worker: Worker, periods: Periods) {
+    let Worker { client, name, ttl, .. } = &worker;
+    let skew = if chance::happens(0.3) { chance::millis(1..5000) } else { Duration::ZERO };
+    let now = || (SystemTime::now() + skew).duration_since(UNIX_EPOCH).expect("after 1970").as_millis() as u64;
+    while worker.goes_on() {
+        // All wake up at nearly the same time, as with cron.
+        sleep(Duration::from_millis(PERIOD - now() % PERIOD) + chance::millis(1..50)).await;
+        let (job, retry) = if chance::happens(0.7) { ("a", false) } else { ("b", true) };
+        let due = UNIX_EPOCH + Duration::from_millis(now() / PERIOD * PERIOD);
+        match within(REQUEST, "once", client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry))).await {
+            Ok(Some(run)) => perform(Arc::new(run), retry, &worker, &periods).await,
+            Ok(None) => say!("{name} does not start {job}"),
+            Err(error) => say!("{name}: {error}"),
+        }
+    }
+}
+
+async fn perform(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Periods) {
+    let Worker { name, exclusion, .. } = worker;
+    say!("{name} starts {} for {:?}", run.key(), run.due());
+    exclusion.owns(name, &run);
+    periods.starts(name, &run, is_retried);
+    tokio::select! {
+        () = run.lost() => {}
+        () = sleep(chance::millis(1..2 * PERIOD)) => {}
+    }
+    exclusion.acts(&*run);
+    match chance::number(0..5) {
+        0 => say!("{name} drops its run"),
+        1 => {
+            let failed = within(2 * REQUEST, "fail", run.fail("by chance")).await;
+            say!("{name} fails: {failed:?}");
+        }
+        _ => match within(2 * REQUEST, "finish", run.finish()).await {
+            Ok(()) => periods.succeeded(name, &run),
+            Err(error) => say!("{name}: {error}"),
+        },
+    }
+}

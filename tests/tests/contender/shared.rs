@@ -1,0 +1,230 @@
+//! Readers, writers and semaphores: who holds together, and who waits for whom.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, ContenderKind, ErrorKind, Lock, LockOptions, LossReason, Range, Result};
+use gocore_etcd_tests::story::client_of_user;
+use gocore_etcd_tests::{Proxy, Server};
+use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+
+use crate::kinds::Kind;
+use crate::story::{SHORT_WAIT, SOON, client, client_of, put};
+
+const TTL: Duration = Duration::from_secs(30);
+
+fn reader() -> LockOptions {
+    LockOptions::new().shared(true)
+}
+
+fn permit(limit: u32) -> LockOptions {
+    LockOptions::new().limit(limit)
+}
+
+type Waiter = JoinHandle<Result<Lock>>;
+
+fn waiting(client: &Client, options: LockOptions) -> Waiter {
+    let client = client.clone();
+    tokio::spawn(async move { client.lock_with("k", TTL, options).await })
+}
+
+/// Starts a waiter for the lock `k`, and returns when it is in the queue.
+async fn queued(client: &Client, etcd: &etcd_client::Client, options: LockOptions) -> Waiter {
+    let before = Kind::Lock.contenders(etcd, "k").await.len();
+    let waiter = waiting(client, options);
+    Kind::Lock.until_contenders(etcd, "k", before + 1).await;
+    waiter
+}
+
+async fn acquired(waiter: Waiter) -> Lock {
+    timeout(SOON, waiter).await.expect("its turn comes").expect("no panic").expect("lock")
+}
+
+async fn still_waits(waiter: &Waiter) {
+    sleep(SHORT_WAIT).await;
+    assert!(!waiter.is_finished());
+}
+
+async fn try_lock(client: &Client, options: LockOptions) -> Option<Lock> {
+    client.try_lock_with("k", TTL, options).await.expect("try")
+}
+
+#[tokio::test]
+async fn readers_hold_together_and_nobody_passes_a_waiting_writer() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    for first_to_leave in 0..2 {
+        let mut readers =
+            vec![acquired(waiting(&client, reader())).await, try_lock(&client, reader()).await.expect("shared")];
+        assert!(try_lock(&client, LockOptions::new()).await.is_none());
+        let writer = queued(&client, &etcd, LockOptions::new()).await;
+        assert!(try_lock(&client, reader()).await.is_none());
+        let late = [queued(&client, &etcd, reader()).await, queued(&client, &etcd, permit(3)).await];
+        readers.remove(first_to_leave).unlock().await.expect("unlock");
+        still_waits(&writer).await;
+        readers[0].put("/data", "read").await.expect("its guard holds");
+        readers[0].unlock().await.expect("unlock");
+        let writer = acquired(writer).await;
+        still_waits(&late[0]).await;
+        assert!(!late[1].is_finished() && writer.token() > readers[0].token());
+        writer.unlock().await.expect("unlock");
+        let [a, b] = late;
+        for late in [acquired(a).await, acquired(b).await] {
+            late.unlock().await.expect("unlock");
+        }
+    }
+}
+
+/// Above 32, a waiter watches the queue instead of single keys.
+#[tokio::test]
+async fn the_next_waiter_gets_whichever_permit_is_released() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    for limit in [3, 35] {
+        let mut holders = Vec::new();
+        while let Some(holder) = try_lock(&client, permit(limit)).await {
+            holders.push(holder);
+            assert!(holders.len() <= limit as usize);
+        }
+        assert_eq!(holders.len(), limit as usize);
+        let mut waiters = Vec::new();
+        for _ in 0..5 {
+            waiters.push(queued(&client, &etcd, permit(limit)).await);
+        }
+        waiters.remove(1).abort();
+        for (leaves, waiter) in [2, 0, 1, limit as usize - 1].into_iter().zip(waiters) {
+            still_waits(&waiter).await;
+            holders.remove(leaves).unlock().await.expect("unlock");
+            holders.push(acquired(waiter).await);
+        }
+        drop(holders);
+        Kind::Lock.until_contenders(&etcd, "k", 0).await;
+    }
+}
+
+#[tokio::test]
+async fn under_contention_there_are_never_more_holders_than_the_limit_and_none_beside_a_writer() {
+    const WRITER: u32 = 1000;
+    let server = Server::plain().await;
+    let (holders, most) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
+    let mut workers = JoinSet::new();
+    for worker in 0..8 {
+        let (client, holders, most) = (client_of(&server).await, holders.clone(), most.clone());
+        workers.spawn(async move {
+            for turn in 0..10 {
+                let (options, weight) = if worker == 0 { (permit(1), WRITER) } else { (permit(3), 1) };
+                let lock = client.lock_with("k", TTL, options).await.expect("lock");
+                let others = holders.fetch_add(weight, SeqCst);
+                assert!(others < if weight == WRITER { 1 } else { 3 }, "{others} others hold it");
+                most.fetch_max(others + 1, SeqCst);
+                sleep(Duration::from_millis(10 + (worker + turn) % 4 * 15)).await;
+                holders.fetch_sub(weight, SeqCst);
+                lock.unlock().await.expect("unlock");
+            }
+        });
+    }
+    workers.join_all().await;
+    assert!(most.load(SeqCst) > 1, "nobody has shared the lock");
+}
+
+#[tokio::test]
+async fn each_contender_obeys_its_own_limit_and_a_limit_of_0_is_refused() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let _two = [try_lock(&client, permit(2)).await.expect("free"), try_lock(&client, permit(5)).await.expect("second")];
+    assert!(try_lock(&client, permit(2)).await.is_none() && try_lock(&client, permit(1).shared(true)).await.is_none());
+    assert!(try_lock(&client, permit(3)).await.is_some() && try_lock(&client, permit(u32::MAX)).await.is_some());
+    let error = client.lock_with("k", TTL, permit(0)).await.expect_err("no permits");
+    assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("limit: "), "{error}");
+}
+
+#[tokio::test]
+async fn every_foreign_contender_is_a_writer_and_keys_of_longer_names_are_ignored() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    for name in ["0", "}", "\u{7f}", "é"] {
+        let writer = format!("/go-core/locks/k/{name}");
+        put(&etcd, writer.as_str(), "", 0).await;
+        // They are newer than the writer, and sort before, among and after the shared contenders.
+        for longer in ["1/a", "~/a", "~/~b", "ü/a"] {
+            put(&etcd, format!("/go-core/locks/k/{longer}"), "", 0).await;
+        }
+        assert!(try_lock(&client, reader()).await.is_none() && try_lock(&client, permit(2)).await.is_none(), "{name}");
+        let waiters = [queued(&client, &etcd, permit(2)).await, queued(&client, &etcd, reader()).await];
+        still_waits(&waiters[0]).await;
+        assert!(!waiters[1].is_finished());
+        client.kv().delete(writer).await.expect("delete");
+        for waiter in waiters {
+            acquired(waiter).await.unlock().await.expect("unlock");
+        }
+        client.kv().delete(Range::prefix("/go-core/locks/")).await.expect("delete");
+    }
+}
+
+#[tokio::test]
+async fn a_holder_that_is_cut_off_has_lost_its_permit_before_the_next_gets_it() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (cut_off, other, etcd) = (client([proxy.endpoint()]).await, client_of(&server).await, server.client().await);
+    let lost = cut_off.lock_with("k", Duration::from_secs(3), permit(2)).await.expect("free");
+    let kept = try_lock(&other, permit(2)).await.expect("the second");
+    let next = queued(&other, &etcd, permit(2)).await;
+    proxy.black_hole();
+    let _next = acquired(next).await;
+    assert_eq!((lost.loss_reason(), kept.is_held()), (Some(LossReason::Expired), true));
+}
+
+#[tokio::test]
+async fn a_lost_answer_takes_one_permit_and_a_cancelled_call_none() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let _first = try_lock(&ours, permit(2)).await.expect("free");
+    proxy.hold_answers();
+    let second = queued(&ours, &etcd, permit(2)).await;
+    let third = queued(&ours, &etcd, permit(2)).await;
+    queued(&ours, &etcd, reader()).await.abort();
+    proxy.drop_connections();
+    proxy.pass();
+    let second = acquired(second).await;
+    Kind::Lock.until_contenders(&etcd, "k", 3).await;
+    still_waits(&third).await;
+    second.unlock().await.expect("unlock");
+    acquired(third).await;
+}
+
+#[tokio::test]
+async fn contenders_are_listed_in_order_with_their_processes() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    assert_eq!(client.contenders("k").await.expect("list"), []);
+    let holders =
+        [try_lock(&client, permit(2)).await.expect("free"), try_lock(&client, reader()).await.expect("shared")];
+    let _waiters = [queued(&client, &etcd, permit(2)).await, queued(&client, &etcd, permit(1)).await];
+    put(&etcd, "/go-core/locks/k/~foreign", "no JSON", 0).await;
+    let _longer = client.lock("k/longer", TTL).await.expect("lock");
+    let _leadership = client.campaign("k", "me", TTL).await.expect("campaign");
+
+    let listed = client.contenders("/k/").await.expect("list");
+    let shown: Vec<_> = listed.iter().map(|one| (one.holds, one.shared, one.limit, one.identity.as_str())).collect();
+    let waiting = [(false, true, Some(2), ""), (false, false, None, ""), (false, true, None, "")];
+    assert_eq!(shown[..2], [(true, true, Some(2), ""), (true, true, None, "")]);
+    assert_eq!(shown[2..5], waiting);
+    assert_eq!((&shown[5..], listed[5].kind), (&[(true, false, None, "me")][..], ContenderKind::Election));
+    assert_eq!((listed[1].token, listed[1].pid, listed[4].pid), (holders[1].token(), std::process::id(), 0));
+    let all = client.contenders_of(ContenderKind::Lock, None).await.expect("list");
+    assert_eq!((all.len(), all[5].name.as_str(), all[5].holds), (6, "k/longer", true));
+}
+
+#[tokio::test]
+async fn the_permissions_for_locks_are_enough_for_readers_jobs_and_their_listings() {
+    let server = Server::restricted().await;
+    server.grant(etcd_client::Permission::read_write("/go-core/locks/").with_prefix()).await;
+    let client = client_of_user(&server).await;
+    let _reader = try_lock(&client, reader()).await.expect("free");
+    assert_eq!(client.contenders("k").await.expect("list").len(), 1);
+    let _run = client.once("job", TTL).await.expect("once").expect("the first");
+    assert_eq!(client.jobs().await.expect("jobs").len(), 1);
+}

@@ -1,0 +1,77 @@
+//! The costs of shared locks and jobs.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use gocore_etcd_core::{LockOptions, OnceOptions};
+use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::{Server, eventually};
+
+use crate::{Bill, TTL, least, warm};
+
+#[tokio::test]
+async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
+    let server = Server::plain().await;
+    let client = warm(&server).await;
+    for options in [LockOptions::new().shared(true), LockOptions::new().limit(3)] {
+        let _other = client.lock_with("k", TTL, options).await.expect("lock");
+        let bill = least(&server, async || {
+            client.lock_with("k", TTL, options).await.expect("lock").unlock().await.expect("unlock");
+        });
+        assert_eq!(bill.await, (2, 2), "{options:?}");
+    }
+    assert_eq!(least(&server, async || drop(client.contenders("nobody").await.expect("list"))).await, (2, 0));
+}
+
+#[tokio::test]
+async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
+    const LIMIT: u32 = 3;
+    const WAITERS: u64 = 40;
+    let server = Server::plain().await;
+    let client = warm(&server).await;
+    let (turn, mut turns) = tokio::sync::mpsc::channel(64);
+    for _ in 0..u64::from(LIMIT) + WAITERS {
+        let (client, turn) = (client.clone(), turn.clone());
+        tokio::spawn(async move { turn.send(client.lock_with("k", TTL, LockOptions::new().limit(LIMIT)).await).await });
+    }
+    let mut holders = Vec::new();
+    for _ in 0..LIMIT {
+        holders.push(turns.recv().await.expect("a holder").expect("lock"));
+    }
+    holders.sort_by_key(|holder| holder.token());
+    // Each holder's key and the session record are watched too.
+    let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
+    eventually(SOON, "all waiters watch", watched).await;
+    let is_quiet = async || {
+        let bill = Bill::open(&server).await;
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        (bill.close(&server).await == (0, 0)).then_some(())
+    };
+    // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. Those who must wait on read twice.
+    for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
+        eventually(SOON, "nobody sends anything", is_quiet).await;
+        let bill = least(&server, async || {
+            holders.remove(leaves).unlock().await.expect("unlock");
+            holders.push(turns.recv().await.expect("the next").expect("lock"));
+            eventually(SOON, "nobody sends anything", is_quiet).await;
+        });
+        let (requests, proposals) = bill.await;
+        assert!(requests <= most && proposals == 1, "holder {leaves}: {requests} requests, {proposals} proposals");
+    }
+}
+
+#[tokio::test]
+async fn a_run_costs_six_requests_and_four_proposals_and_a_started_period_one_read() {
+    let server = Server::plain().await;
+    let client = warm(&server).await;
+    let mut dues = (1..).map(|second| OnceOptions::due(UNIX_EPOCH + Duration::from_secs(second)));
+    let bill = least(&server, async || {
+        let run = client.once_with("job", dues.next().expect("endless")).await.expect("once");
+        run.expect("a new period").finish().await.expect("finish");
+    });
+    assert_eq!(bill.await, (6, 4));
+    let bill = least(&server, async || {
+        assert!(client.once_with("job", OnceOptions::due(UNIX_EPOCH)).await.expect("once").is_none());
+    });
+    assert_eq!(bill.await, (1, 0));
+    assert_eq!(least(&server, async || drop(client.jobs().await.expect("jobs"))).await, (1, 0));
+}

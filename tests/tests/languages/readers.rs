@@ -1,0 +1,58 @@
+//! Readers in every language share a lock, and exclude a writer that uses the Go package.
+
+use std::time::Duration;
+
+use gocore_etcd_tests::agents::{Built, Language, Programs};
+use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::story::{at, keys};
+use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
+use serde_json::json;
+
+use crate::story::{SOON, agent, ask, ask_lock, programs};
+
+const TTL: Duration = Duration::from_secs(60);
+
+/// Returns the time before the release.
+async fn unlock(agent: &mut Agent) -> Duration {
+    let before = clock::boottime();
+    ask(agent, json!({"do": "unlock"}));
+    agent.expect("unlocked", SOON).await;
+    before
+}
+
+#[tokio::test]
+async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_other() {
+    let built = Built { agent: env!("CARGO_BIN_EXE_agent").into(), library: built_for_tests("libgocore_etcd.so") };
+    let go = Programs::of(&[Language::Go], &built).unwrap_or_else(|why| panic!("{why}"));
+    let Some(go) = go.here.first() else { return not_run("readers beside the Go package", &go.missing[0].1) };
+    let server = Server::plain().await;
+    let (etcd, endpoints) = (server.client().await, [server.endpoint()]);
+    let until_contenders = async |count: usize| {
+        let there = async || (keys(&etcd, "/go-core/locks/k/").await.len() == count).then_some(());
+        eventually(SOON, "all are in the queue", there).await;
+    };
+    let mut writer = agent(go, "/go-core", &endpoints).await;
+    let mut readers = Vec::new();
+    for program in programs() {
+        readers.push(agent(program, "/go-core", &endpoints).await);
+    }
+
+    ask_lock(&mut writer, TTL);
+    writer.expect("acquired", SOON).await;
+    for (earlier, reader) in readers.iter_mut().enumerate() {
+        ask(reader, json!({"do": "lock", "key": "k", "ttl_ms": TTL.as_millis() as u64, "shared": 1}));
+        until_contenders(earlier + 2).await;
+    }
+    let mut released = unlock(&mut writer).await;
+    for reader in &mut readers {
+        assert!(at(&reader.expect("acquired", SOON).await) > released, "a reader held the lock beside the writer");
+    }
+
+    ask_lock(&mut writer, TTL);
+    until_contenders(readers.len() + 1).await;
+    // The writer's predecessor leaves first.
+    for reader in readers.iter_mut().rev() {
+        released = unlock(reader).await;
+    }
+    assert!(at(&writer.expect("acquired", SOON).await) > released, "the writer held the lock beside a reader");
+}
