@@ -241,7 +241,7 @@ impl Held for Leadership {
 
 fn why(reason: Option<LossReason>) -> &'static str {
     match reason {
-        Some(LossReason::Deleted) => "its key was deleted",
+        Some(LossReason::Deleted) => "its key was deleted, or the cluster was replaced",
         _ => "etcd did not confirm its renewals in time",
     }
 }

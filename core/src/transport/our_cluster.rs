@@ -89,7 +89,7 @@ impl OurCluster {
     /// Checks the cluster id of an answer.
     pub(super) fn check(&self, found: u64) -> Result<(), WrongCluster> {
         let ours = self.id.load(Ordering::Acquire);
-        match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER {
+        match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER || mistake!("any-cluster-used") {
             true => Ok(()),
             false => Err(WrongCluster::Other { found, ours }),
         }
@@ -122,7 +122,7 @@ impl OurCluster {
                     let state = locked(&self.state);
                     if state.vote.chosen() == Some(ours) {
                         self.id.store(ours, Ordering::Release);
-                        return if mistake!("any-cluster-used") { Ok(()) } else { self.check(found) };
+                        return self.check(found);
                     }
                 }
             }

@@ -84,7 +84,7 @@ impl<'a> Probe<'a> {
         let mut fresh = pin!(async {
             tokio::time::sleep(timeout / 2).await;
             let result = self.run_on_new_connection(connector, &is_responding).await;
-            if result.verdict == Verdict::Unreachable && !mistake!("silent-connections-kept") {
+            if result.verdict == Verdict::Unreachable {
                 // The existing connections may stay silent for long, so they must be closed: not Unreachable, but Silent.
                 refusal.get_or_init(|| result.cause);
                 return std::future::pending().await;

@@ -71,9 +71,6 @@ impl StreamAffinity {
     /// Returns when a stream at `endpoint` should move to the preferred one: renewals are answered there, and it stayed
     /// preferred for a pause. The pause grows with `times`, the number of moves that did not help.
     pub(super) async fn wait_until_elsewhere(&self, endpoint: EndpointId, times: u32) {
-        if mistake!("watches-left-behind") {
-            return std::future::pending().await;
-        }
         let pause = PAUSE * 2u32.pow(times.min(MAX_DOUBLINGS));
         self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }

@@ -33,6 +33,10 @@ pub(crate) type Observer = Box<dyn Fn(&PbEvent) + Send>;
 /// How the cluster behaves without faults.
 #[derive(Clone, Debug)]
 pub struct Settings {
+    /// The cluster id.
+    pub id: u64,
+    /// Whether the members answer as learners do: they refuse all but status requests and serializable reads.
+    pub is_learner: bool,
     /// The number of members.
     pub members: usize,
     /// How long a second of the servers takes: etcd may end a lease a little early.
@@ -50,7 +54,16 @@ pub struct Settings {
 impl Default for Settings {
     fn default() -> Self {
         let (second, progress) = (Duration::from_secs(1), Duration::from_secs(600));
-        Self { members: 3, second, write: Duration::from_micros(300), progress, token: None, rights: "" }
+        Self {
+            id: 1,
+            is_learner: false,
+            members: 3,
+            second,
+            write: Duration::from_micros(300),
+            progress,
+            token: None,
+            rights: "",
+        }
     }
 }
 
@@ -131,6 +144,19 @@ impl Cluster {
         cluster
     }
 
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.0.settings
+    }
+
+    /// A member in the words of the log.
+    pub(crate) fn describe(&self, member: usize) -> String {
+        match self.settings() {
+            Settings { is_learner: true, .. } => "the learner".to_owned(),
+            Settings { id: 1, .. } => format!("member {member}"),
+            Settings { .. } => "the stray member".to_owned(),
+        }
+    }
+
     pub(crate) fn members(&self) -> usize {
         self.0.members.len()
     }
@@ -154,7 +180,7 @@ impl Cluster {
 
     pub(crate) fn header(&self, member: usize, revision: i64) -> PbResponseHeader {
         let raft_term = self.0.term.borrow().number;
-        PbResponseHeader { cluster_id: 1, member_id: member as u64 + 1, revision, raft_term }
+        PbResponseHeader { cluster_id: self.0.settings.id, member_id: member as u64 + 1, revision, raft_term }
     }
 
     /// The revision that a member has applied, and its changes.

@@ -5,13 +5,14 @@
 //! # Layout
 //! - `world`: one simulated world on a thread of its own; `command`: the command line
 //! - `machine`: the clock and the random numbers of the operating system; `chance`: the random numbers of the world
-//! - `network`: connections in memory; `faults`: what goes wrong, drawn from the seed
+//! - `network`: connections in memory; `balancer`: one address for several members; `faults`: what goes wrong, drawn from the seed
 //! - `cluster`, `store`, `users`: the model of etcd; `server`, `grpc`, `refusal`: its API
 //! - `conformance`, a file of the test harness: requests that the model and real servers must answer in the same way
 //! - `scenarios`: what runs in the world; `checks`: the promises that must hold
 //! - `log`: what happened, to compare two runs and to tell people
 #![cfg(simulation)]
 
+mod balancer;
 pub mod chance;
 pub mod checks;
 mod cluster;

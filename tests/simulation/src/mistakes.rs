@@ -8,6 +8,7 @@ use crate::world::Options;
 /// The name of each mistake and of the scenario that finds it.
 pub const ALL: &[(&str, &str)] = &[
     ("all-requests-at-once", "services"),
+    ("any-cluster-used", "addresses"),
     ("any-incarnation-deleted", "late"),
     ("change-skipped-at-resume", "watch"),
     ("change-told-again-at-resume", "watch"),
@@ -26,6 +27,7 @@ pub const ALL: &[(&str, &str)] = &[
     ("lease-of-another-adopted", "calm"),
     ("lease-renewed-late", "calm"),
     ("lease-without-margin", "loss"),
+    ("misdirected-connection-kept", "addresses"),
     ("name-free-before-its-key-is-gone", "lock"),
     ("new-token-not-used", "calm"),
     ("old-identity-comes-back", "late"),
@@ -36,13 +38,11 @@ pub const ALL: &[(&str, &str)] = &[
     ("period-claimed-twice", "job"),
     ("reader-ignores-a-writer", "shared"),
     ("request-without-a-deadline", "kv"),
-    ("silent-connections-kept", "member"),
     ("silent-read-left-alone", "member"),
     ("slow-write-repeated", "services"),
     ("turn-not-confirmed", "calm"),
     ("unlock-without-a-delete", "calm"),
     ("watch-silent-after-a-compaction", "watch"),
-    ("watches-left-behind", "member"),
     ("write-of-an-owner-not-guarded", "calm"),
     ("write-sent-again", "kv"),
 ];

@@ -41,6 +41,7 @@ pub(crate) const TTL_TOO_LARGE: Refusal = refusal(11, "etcdserver: too large lea
 pub(crate) const UNKNOWN_METHOD: Refusal = refusal(12, "unknown method");
 pub(crate) const MALFORMED: Refusal = refusal(13, "grpc: error unmarshalling request");
 pub(crate) const NO_LEADER: Refusal = refusal(14, "etcdserver: no leader");
+pub(crate) const LEARNER: Refusal = refusal(9, "etcdserver: rpc not supported for learner");
 pub(crate) const LEADER_CHANGED: Refusal = refusal(14, "etcdserver: leader changed");
 pub(crate) const TIMED_OUT: Refusal = refusal(14, "etcdserver: request timed out");
 pub(crate) const TIMED_OUT_LEADER: Refusal =

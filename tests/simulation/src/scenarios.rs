@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::cluster::Settings;
 use crate::world::{Options, Report, run};
 
+mod addresses;
 mod calm;
 mod config;
 mod election;
@@ -41,6 +42,10 @@ pub const ALL: &[Scenario] = &[
     Scenario {
         name: "member",
         run: |options, settings| run(options, Settings { members: 3, ..settings }, member::run),
+    },
+    Scenario {
+        name: "addresses",
+        run: |options, settings| run(options, Settings { members: 3, ..settings }, addresses::run),
     },
     Scenario { name: "config", run: |options, settings| run(options, settings, config::run) },
 ];

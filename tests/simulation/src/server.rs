@@ -39,6 +39,9 @@ async fn answer(member: Member, request: Request<RecvStream>, head: SendResponse
     let answers = Answers::new(member.member, method, head);
     // Nobody is there to hear that the client has gone.
     let _: Result<(), Gone> = match method {
+        _ if member.cluster.settings().is_learner && !matches!(method, "Status" | "Range") => {
+            answers.finish(Err(refusal::LEARNER))
+        }
         "Watch" => watch::serve(member, requests, answers).await,
         "LeaseKeepAlive" => member.keep_alive(requests, answers).await,
         method => member.answer_one(method, requests, answers).await,
@@ -161,6 +164,9 @@ impl Member {
     }
 
     async fn range(&self, request: &PbRangeRequest) -> Result<(i64, etcd_client::proto::PbRangeResponse), Refusal> {
+        if self.cluster.settings().is_learner && !request.serializable {
+            return Err(refusal::LEARNER);
+        }
         if request.key.is_empty() {
             return Err(refusal::EMPTY_KEY);
         }

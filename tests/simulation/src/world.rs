@@ -14,6 +14,7 @@ use tokio::runtime::{Builder, RngSeed};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use crate::balancer::Balancers;
 use crate::cluster::{Cluster, Settings};
 use crate::log::{self, Detail, Log};
 use crate::network::locked;
@@ -60,6 +61,7 @@ pub fn broken(promise: String) {
 #[derive(Clone)]
 pub struct World {
     pub(crate) cluster: Cluster,
+    pub(crate) balancers: Balancers,
     /// Each client runs in a process of its own.
     processes: Arc<Mutex<BTreeMap<String, Process>>>,
 }
@@ -67,7 +69,11 @@ pub struct World {
 impl World {
     /// The settings of the client `name`, which the words of a schedule and the faults of its network use.
     pub fn config(&self, name: &str) -> ClientConfig {
-        let config = self.config_without_user(name);
+        self.with_user(self.config_without_user(name))
+    }
+
+    /// Adds the user, if etcd has users.
+    pub fn with_user(&self, config: ClientConfig) -> ClientConfig {
         if self.cluster.has_users() { config.user(users::NAME, users::PASSWORD) } else { config }
     }
 
@@ -133,10 +139,11 @@ fn live<F: Future<Output = ()> + Send + 'static>(
     runtime.block_on(async {
         machine::start_clock();
         let cluster = Cluster::start(settings);
-        simulation::set_dial(Some(dial(cluster.clone())));
+        let balancers = Balancers::default();
+        simulation::set_dial(Some(dial(cluster.clone(), balancers.clone())));
         let mut broken = BROKEN.with_borrow(watch::Sender::subscribe);
         // A task of its own: if it panics, what it had is dropped while everything else still runs.
-        let scenario = tokio::spawn(scenario(World { cluster, processes: Arc::default() }));
+        let scenario = tokio::spawn(scenario(World { cluster, balancers, processes: Arc::default() }));
         tokio::select! {
             biased;
             _ = broken.wait_for(Option::is_some) => {}
@@ -168,12 +175,15 @@ fn catch_panics() {
     });
 }
 
-/// Connects to `m0.client:2379`: the member 0, on the path of this client.
-fn dial(cluster: Cluster) -> simulation::Dial {
+/// Connects to `m0.client:2379`: the member 0, on the path of this client. Any host may have a balancer instead.
+fn dial(cluster: Cluster, balancers: Balancers) -> simulation::Dial {
     Arc::new(move |address| {
-        let (cluster, address) = (cluster.clone(), address.to_owned());
+        let (cluster, balancers, address) = (cluster.clone(), balancers.clone(), address.to_owned());
         Box::pin(async move {
             let parts = address.trim_end_matches(":2379").split_once('.');
+            if let Some(stream) = parts.and_then(|(host, client)| balancers.connect(host, client)) {
+                return Ok(Box::new(stream) as Box<dyn Stream>);
+            }
             let member = parts.and_then(|(member, _)| member.strip_prefix('m')?.parse().ok());
             let (member, (_, client)) = member.zip(parts).ok_or(std::io::ErrorKind::AddrNotAvailable)?;
             let (ours, theirs) = cluster.connect(client, member).await?;

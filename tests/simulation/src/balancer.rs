@@ -1,0 +1,40 @@
+//! A load balancer for TCP without health checks: one address whose connections reach different members.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use tokio::io::{DuplexStream, copy_bidirectional, duplex};
+
+use crate::cluster::Cluster;
+use crate::network::locked;
+use crate::{chance, say, server};
+
+/// How many bytes the balancer holds in each direction.
+const BUFFER: usize = 64 << 10;
+
+/// A member of any cluster.
+pub(crate) type Backend = (Cluster, usize);
+
+/// The backends of each host that has a balancer. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Balancers(Arc<Mutex<BTreeMap<String, Vec<Backend>>>>);
+
+impl Balancers {
+    /// From now on, each new connection to `host` reaches one of `backends`, chosen at random.
+    pub(crate) fn set(&self, host: &str, backends: Vec<Backend>) {
+        locked(&self.0).insert(host.to_owned(), backends);
+    }
+
+    /// Accepts a connection at once, and closes it if its backend refuses. None if `host` has no balancer.
+    pub(crate) fn connect(&self, host: &str, client: &str) -> Option<DuplexStream> {
+        let (cluster, member) = locked(&self.0).get(host).map(|all| all[chance::number(0..all.len())].clone())?;
+        say!("{host} passes a connection of {client} to {}", cluster.describe(member));
+        let ((ours, mut accepted), client) = (duplex(BUFFER), client.to_owned());
+        tokio::spawn(async move {
+            let (mut passed, theirs) = cluster.connect(&client, member).await?;
+            tokio::spawn(server::serve(cluster, member, theirs));
+            copy_bidirectional(&mut accepted, &mut passed).await
+        });
+        Some(ours)
+    }
+}

@@ -1,0 +1,134 @@
+//! Addresses that do not always reach a working member of our cluster: a load balancer with a member that fails, a learner
+//! or a stray cluster behind it, and a named member that comes back as its own cluster.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, Range, WatchUpdate};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::balancer::Backend;
+use crate::checks::remains;
+use crate::cluster::{Cluster, Settings};
+use crate::store::Store;
+use crate::world::{World, broken};
+use crate::{chance, say};
+
+const CLIENTS: [&str; 2] = ["balanced", "named"];
+/// The stray cluster has more revisions than ours ever gets.
+const STRAY_REVISIONS: i64 = 1000;
+/// How soon a watch reports a change. Each connection to a frozen member costs it several seconds.
+const REPORTED: Duration = Duration::from_secs(90);
+
+/// One member is bad at a time. Locks and instances with the default TTL stay, and the stray cluster is never used.
+pub(super) async fn run(world: World) {
+    let ours =
+        |members: &[usize]| members.iter().map(|member| (world.cluster.clone(), *member)).collect::<Vec<Backend>>();
+    let settings = Settings { members: 1, ..world.cluster.settings().clone() };
+    let learner = Cluster::start(Settings { is_learner: true, ..settings.clone() });
+    let stray = Cluster::start(Settings { id: 2, token: settings.token.filter(|_| chance::happens(0.5)), ..settings });
+    while stray.change("news/", 0, false) < STRAY_REVISIONS {}
+    let with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
+
+    // Nothing protects a client that starts behind one address with a stray member. Named members outvote it.
+    world.balancers.set("lb", if chance::happens(0.5) { with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
+    world.balancers.set("m0", if chance::happens(0.5) { with(&stray, &[]) } else { ours(&[0]) });
+    let configs = [world.with_user(ClientConfig::new(["lb.balanced:2379"])), world.config("named")];
+    let (mut held, mut running) = (Vec::new(), JoinSet::new());
+    for (name, config) in CLIENTS.into_iter().zip(configs) {
+        let client = Client::connect(config).await.expect("most members are well");
+        let lock = client.lock(name, Duration::ZERO).await.expect("most members are well");
+        let instance = client.register(Descriptor::new("api", name, "10.0.0.5:80"), Duration::ZERO).await;
+        let instance = instance.expect("most members are well");
+        running.spawn(call(client.clone(), name));
+        running.spawn(follow(world.clone(), client.clone(), name));
+        held.push((name, instance.lease_id(), instance, lock, client));
+    }
+
+    for _ in 0..3 {
+        world.balancers.set("lb", ours(&[0, 1, 2]));
+        world.balancers.set("m0", ours(&[0]));
+        reset(&learner, 0);
+        reset(&stray, 0);
+        sleep(Duration::from_secs(15) + chance::millis(1..5000)).await;
+        let (member, duration) = (chance::number(0..3), chance::millis(10_000..60_000));
+        match chance::number(0..5) {
+            0 => world.cluster.freeze(member, duration),
+            1 => world.cluster.kill(member, duration),
+            2 => world.cluster.isolate(member, duration),
+            kind => {
+                let bad = if kind == 3 { &learner } else { &stray };
+                say!("{} takes the place of member 0 for {duration:.1?}", bad.describe(0));
+                world.balancers.set("lb", with(bad, &[1, 2]));
+                world.balancers.set("m0", with(bad, &[]));
+                reset(&world.cluster, 0);
+            }
+        }
+        sleep(duration).await;
+        for (name, lease, instance, lock, _) in &held {
+            if !lock.is_held() || instance.lease_id() != *lease {
+                broken(format!("the client {name} has lost its lock or its instance, although two members were well"));
+            }
+        }
+        if stray.store(|store| store.revision() > STRAY_REVISIONS || Store::lease_ids(store).count() > 0) {
+            broken("a client has written to the stray cluster".to_owned());
+        }
+    }
+    running.shutdown().await;
+    world.balancers.set("lb", ours(&[0, 1, 2]));
+    for (.., client) in held {
+        client.close().await.unwrap_or_else(|error| say!("{error}"));
+    }
+    // Members that were frozen may still have a write.
+    sleep(Duration::from_secs(10)).await;
+    world.cluster.delete_all();
+    remains::none(&world).await;
+}
+
+fn reset(cluster: &Cluster, member: usize) {
+    CLIENTS.iter().for_each(|client| cluster.reset(client, member));
+}
+
+/// Reads and writes now and then. Calls may fail, but no answer is the stray cluster's.
+async fn call(client: Client, name: &'static str) {
+    loop {
+        let read = client.kv().list(Range::key("k")).await.map(|listing| listing.revision);
+        for result in [read, client.kv().put("k", "v").await] {
+            match result {
+                Ok(revision) => check_revision(name, revision),
+                Err(error) => say!("{name}: {error}"),
+            }
+        }
+        sleep(chance::millis(500..20_000)).await;
+    }
+}
+
+/// Changes a key again and again. The client's watch must report each change, and none of the stray cluster.
+async fn follow(world: World, client: Client, name: &'static str) {
+    let mut watch = client.kv().watch(Range::prefix("news/")).expect("the client is open");
+    loop {
+        sleep(chance::millis(2000..10_000)).await;
+        let revision = world.cluster.change("news/", 0, false);
+        let reported = async {
+            loop {
+                if let Ok(WatchUpdate::Changes { revision: at, .. } | WatchUpdate::Snapshot { revision: at, .. }) =
+                    watch.next().await
+                {
+                    check_revision(name, at);
+                    if at >= revision {
+                        return;
+                    }
+                }
+            }
+        };
+        if timeout(REPORTED, reported).await.is_err() {
+            broken(format!("the watch of {name} reports no change for {REPORTED:?}, although two members are well"));
+        }
+    }
+}
+
+fn check_revision(name: &str, revision: i64) {
+    if revision >= STRAY_REVISIONS {
+        broken(format!("the client {name} has returned an answer of the stray cluster"));
+    }
+}
