@@ -229,6 +229,12 @@ typedef struct gocore_etcd_kv_listing gocore_etcd_kv_listing;
  */
 typedef struct gocore_etcd_kv_update gocore_etcd_kv_update;
 
+/* A local copy of a range of keys.
+ *
+ * Ownership: freed with gocore_etcd_kv_view_free; it keeps its client alive. Threads: any number at once.
+ */
+typedef struct gocore_etcd_kv_view gocore_etcd_kv_view;
+
 /* The leader of an election.
  *
  * Ownership: the caller frees a leader that a call or gocore_etcd_leader_clone returned with gocore_etcd_leader_free.
@@ -266,6 +272,12 @@ typedef struct gocore_etcd_lock gocore_etcd_lock;
  * Ownership: borrowed for the callback that receives it. Threads: any.
  */
 typedef struct gocore_etcd_log_record gocore_etcd_log_record;
+
+/* A published key. It stays in etcd until it is unpublished or freed, or its client is closed.
+ *
+ * Ownership: freed with gocore_etcd_publication_free; it keeps its client alive. Threads: any number at once.
+ */
+typedef struct gocore_etcd_publication gocore_etcd_publication;
 
 /* A registered instance. It stays registered until it is deregistered or freed, or its client is closed.
  *
@@ -1841,6 +1853,191 @@ gocore_etcd_kv_update *gocore_etcd_kv_update_clone(const gocore_etcd_kv_update *
 void gocore_etcd_kv_update_free(gocore_etcd_kv_update *update);
 
 /* =================================================================================================================
+ * Keys and values: creating and awaiting a key
+ *
+ * Calls that depend on whether a key exists.
+ */
+
+/* Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the write, or
+ * 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
+ *
+ * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also if
+ * the user may not read the key. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_put_if_absent(gocore_etcd_client *client,
+                                                const void *key,
+                                                size_t key_len,
+                                                const void *value,
+                                                size_t value_len,
+                                                const gocore_etcd_put_options *options,
+                                                int64_t timeout_ms,
+                                                int64_t *revision,
+                                                gocore_etcd_error **err);
+
+/* As gocore_etcd_kv_put_if_absent, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_kv_put_if_absent. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+ * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async. Since
+ * 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client,
+                                                      const void *key,
+                                                      size_t key_len,
+                                                      const void *value,
+                                                      size_t value_len,
+                                                      const gocore_etcd_put_options *options,
+                                                      int64_t timeout_ms,
+                                                      gocore_etcd_kv_put_callback callback,
+                                                      void *user_data,
+                                                      gocore_etcd_user_free user_free,
+                                                      gocore_etcd_error **err);
+
+/* Returns a key as soon as it exists: at once, or when somebody writes it. `*entry` is the entry. It keeps waiting while
+ * etcd is unavailable.
+ *
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL. Cost: one request and a watch.
+ *
+ * Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED;
+ * CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_wait_for(gocore_etcd_client *client,
+                                           const void *key,
+                                           size_t key_len,
+                                           int64_t timeout_ms,
+                                           const gocore_etcd_cancel_token *cancel,
+                                           gocore_etcd_kv_entry **entry,
+                                           gocore_etcd_error **err);
+
+/* As gocore_etcd_kv_wait_for, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_kv_wait_for. Timeout and closing are as for gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+ * Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_wait_for_async(gocore_etcd_client *client,
+                                                 const void *key,
+                                                 size_t key_len,
+                                                 int64_t timeout_ms,
+                                                 const gocore_etcd_cancel_token *cancel,
+                                                 gocore_etcd_kv_get_callback callback,
+                                                 void *user_data,
+                                                 gocore_etcd_user_free user_free,
+                                                 gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Keys and values: a view
+ *
+ * A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While etcd is
+ * unavailable, it keeps its last content.
+ */
+
+/* Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error, borrowed
+ * for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
+ */
+typedef void (*gocore_etcd_kv_view_callback)(void *user_data,
+                                             int64_t revision,
+                                             const gocore_etcd_error *problem);
+
+/* Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the background at
+ * once; gocore_etcd_kv_view_wait_synced waits for the result.
+ *
+ * `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a watch.
+ *
+ * Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_view_new(gocore_etcd_client *client,
+                                           const void *key,
+                                           size_t key_len,
+                                           const gocore_etcd_range_options *options,
+                                           gocore_etcd_kv_view **view,
+                                           gocore_etcd_error **err);
+
+/* Reads one key from the view. `*entry` is the entry, or NULL if the view does not have the key. Both are
+ * GOCORE_ETCD_STATUS_OK.
+ *
+ * Ownership: the caller frees `*entry` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_view_get(const gocore_etcd_kv_view *view,
+                                           const void *key,
+                                           size_t key_len,
+                                           gocore_etcd_kv_entry **entry,
+                                           gocore_etcd_error **err);
+
+/* A copy of all keys of the view at one revision, sorted by key. Empty before the first read.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_kv_listing_free; it outlives `view`; NULL if `view` is NULL.
+ * Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.3.
+ */
+gocore_etcd_kv_listing *gocore_etcd_kv_view_list(const gocore_etcd_kv_view *view);
+
+/* The number of keys in the view.
+ *
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+ * 0.3.
+ */
+size_t gocore_etcd_kv_view_len(const gocore_etcd_kv_view *view);
+
+/* The revision of the store up to which the view contains all changes of its range. 0 before the first read.
+ *
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+ * 0.3.
+ */
+int64_t gocore_etcd_kv_view_revision(const gocore_etcd_kv_view *view);
+
+/* For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
+ *
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+ * 0.3.
+ */
+int64_t gocore_etcd_kv_view_age(const gocore_etcd_kv_view *view);
+
+/* Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
+ * are none. While etcd is unavailable, it keeps waiting.
+ *
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+ *
+ * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access to
+ * the range: the view keeps trying; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_view_wait_synced(gocore_etcd_kv_view *view,
+                                                   size_t min_keys,
+                                                   int64_t timeout_ms,
+                                                   const gocore_etcd_cancel_token *cancel,
+                                                   gocore_etcd_error **err);
+
+/* Runs `callback` as soon as the range was read, and then whenever the view has changed. `*subscription` is the
+ * subscription.
+ *
+ * A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it is
+ * cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
+ *
+ * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
+ * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+ * After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_view_on_change(gocore_etcd_kv_view *view,
+                                                 gocore_etcd_kv_view_callback callback,
+                                                 void *user_data,
+                                                 gocore_etcd_user_free user_free,
+                                                 gocore_etcd_subscription **subscription,
+                                                 gocore_etcd_error **err);
+
+/* Frees a view, which ends it. NULL is allowed.
+ *
+ * Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ */
+void gocore_etcd_kv_view_free(gocore_etcd_kv_view *view);
+
+/* =================================================================================================================
  * Losses
  *
  * Locks, leaderships and leases are held until they are released or lost. This section has the reasons for a loss, and
@@ -2307,6 +2504,14 @@ int64_t gocore_etcd_lock_token(const gocore_etcd_lock *lock);
  * child. Since 0.1.
  */
 bool gocore_etcd_lock_is_held(const gocore_etcd_lock *lock);
+
+/* For how many milliseconds the lock stays held if etcd confirms no further renewal. 0 once it is no longer held.
+ * Less than half of the TTL means that renewals are overdue.
+ *
+ * Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_lock_remaining(const gocore_etcd_lock *lock);
 
 /* Why the lock was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
  * gocore_etcd_lock_unlock has released it.
@@ -3313,6 +3518,248 @@ gocore_etcd_status gocore_etcd_registration_deregister_async(gocore_etcd_registr
                                                              void *user_data,
                                                              gocore_etcd_user_free user_free,
                                                              gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Published keys
+ *
+ * A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer than
+ * the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest value as soon
+ * as etcd answers. If another process writes it under a lease, that process keeps it, and the state becomes CONFLICT.
+ */
+
+/* Options for publishing a key. */
+typedef struct gocore_etcd_publish_options {
+    /* Set by GOCORE_ETCD_PUBLISH_OPTIONS_INIT. */
+    size_t struct_size;
+    /* How long after this process dies or loses its network others still see the key. 0 is the default of 15 s; anything
+       else is rounded up to whole seconds, and what the server grants counts. */
+    int64_t ttl_ms;
+    /* 1: refuse a key that exists already, with ALREADY_EXISTS. 0: replace it. */
+    int32_t exclusive;
+    /* 1: return at once. The key is written as soon as etcd answers, and the state is RECOVERING until then. 0: wait. */
+    int32_t background;
+} gocore_etcd_publish_options;
+
+/* Every field of gocore_etcd_publish_options at its default. */
+#define GOCORE_ETCD_PUBLISH_OPTIONS_INIT \
+    { sizeof(gocore_etcd_publish_options), 0, 0, 0 }
+
+/* Receives the result of gocore_etcd_kv_publish_async. With GOCORE_ETCD_STATUS_OK `publication` is the publication and
+ * `err` is NULL. Otherwise `publication` is NULL. The callback owns both and must free them.
+ */
+typedef void (*gocore_etcd_publication_callback)(void *user_data,
+                                                 gocore_etcd_status status,
+                                                 gocore_etcd_publication *publication,
+                                                 gocore_etcd_error *err);
+
+/* Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or NULL on
+ * failure. The value has at most 1 MiB.
+ *
+ * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is removed
+ * in the background, at the latest when its lease ends.
+ *
+ * Cost: two requests; then one message every third of the TTL.
+ *
+ * Ownership: the caller frees `*publication` and `*err`. Threads: any; blocks for a few requests. Errors:
+ * INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the key exists; DEADLINE_EXCEEDED if etcd is unavailable;
+ * PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_publish(gocore_etcd_client *client,
+                                          const void *key,
+                                          size_t key_len,
+                                          const void *value,
+                                          size_t value_len,
+                                          const gocore_etcd_publish_options *options,
+                                          int64_t timeout_ms,
+                                          gocore_etcd_publication **publication,
+                                          gocore_etcd_error **err);
+
+/* As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+ *
+ * The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its publication and error; `user_data` is given back by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_kv_publish_async(gocore_etcd_client *client,
+                                                const void *key,
+                                                size_t key_len,
+                                                const void *value,
+                                                size_t value_len,
+                                                const gocore_etcd_publish_options *options,
+                                                int64_t timeout_ms,
+                                                gocore_etcd_publication_callback callback,
+                                                void *user_data,
+                                                gocore_etcd_user_free user_free,
+                                                gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Published keys: a publication
+ *
+ * Reading, changing and ending a publication.
+ */
+
+/* The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
+ *
+ * Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors: none.
+ * Since 0.3.
+ */
+const uint8_t *gocore_etcd_publication_key(const gocore_etcd_publication *publication,
+                                           size_t *len);
+
+/* The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
+ *
+ * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_publication_lease_id(const gocore_etcd_publication *publication);
+
+/* The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
+ *
+ * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
+ */
+int32_t gocore_etcd_publication_state(const gocore_etcd_publication *publication);
+
+/* Runs `callback` with the current state, and then at every change, as gocore_etcd_registration_on_state does.
+ * `*subscription` is the subscription.
+ *
+ * Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it) and
+ * `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_on_state(gocore_etcd_publication *publication,
+                                                    gocore_etcd_registration_state_callback callback,
+                                                    void *user_data,
+                                                    gocore_etcd_user_free user_free,
+                                                    gocore_etcd_subscription **subscription,
+                                                    gocore_etcd_error **err);
+
+/* Changes the value, which has at most 1 MiB. The lease stays the same.
+ *
+ * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ *
+ * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+ * INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written as soon
+ * as etcd answers; CONFLICT if another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_update(gocore_etcd_publication *publication,
+                                                  const void *value,
+                                                  size_t value_len,
+                                                  int64_t timeout_ms,
+                                                  gocore_etcd_error **err);
+
+/* As gocore_etcd_publication_update, without waiting: `callback` runs exactly once with the result, possibly
+ * before this returns.
+ *
+ * The other parameters are those of gocore_etcd_publication_update.
+ *
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_update_async(gocore_etcd_publication *publication,
+                                                        const void *value,
+                                                        size_t value_len,
+                                                        int64_t timeout_ms,
+                                                        gocore_etcd_done_callback callback,
+                                                        void *user_data,
+                                                        gocore_etcd_user_free user_free,
+                                                        gocore_etcd_error **err);
+
+/* Deletes the key until gocore_etcd_publication_resume, and keeps its lease.
+ *
+ * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ *
+ * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+ * those of gocore_etcd_publication_update. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_pause(gocore_etcd_publication *publication,
+                                                 int64_t timeout_ms,
+                                                 gocore_etcd_error **err);
+
+/* As gocore_etcd_publication_pause, without waiting: `callback` runs exactly once with the result, possibly
+ * before this returns.
+ *
+ * The other parameters are those of gocore_etcd_publication_pause.
+ *
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *publication,
+                                                       int64_t timeout_ms,
+                                                       gocore_etcd_done_callback callback,
+                                                       void *user_data,
+                                                       gocore_etcd_user_free user_free,
+                                                       gocore_etcd_error **err);
+
+/* Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, it keeps it.
+ *
+ * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ *
+ * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+ * those of gocore_etcd_publication_update. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_resume(gocore_etcd_publication *publication,
+                                                  int64_t timeout_ms,
+                                                  gocore_etcd_error **err);
+
+/* As gocore_etcd_publication_resume, without waiting: `callback` runs exactly once with the result, possibly
+ * before this returns.
+ *
+ * The other parameters are those of gocore_etcd_publication_resume.
+ *
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_resume_async(gocore_etcd_publication *publication,
+                                                        int64_t timeout_ms,
+                                                        gocore_etcd_done_callback callback,
+                                                        void *user_data,
+                                                        gocore_etcd_user_free user_free,
+                                                        gocore_etcd_error **err);
+
+/* Removes the key by revoking its lease. A later call returns the result of the first. The handle must still be freed.
+ *
+ * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ *
+ * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+ * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
+ * ends by itself after its TTL. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_unpublish(gocore_etcd_publication *publication,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_error **err);
+
+/* As gocore_etcd_publication_unpublish, without waiting: `callback` runs exactly once with the result, possibly
+ * before this returns.
+ *
+ * The other parameters are those of gocore_etcd_publication_unpublish.
+ *
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_publication_unpublish_async(gocore_etcd_publication *publication,
+                                                           int64_t timeout_ms,
+                                                           gocore_etcd_done_callback callback,
+                                                           void *user_data,
+                                                           gocore_etcd_user_free user_free,
+                                                           gocore_etcd_error **err);
+
+/* Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits for
+ * that. NULL is allowed.
+ *
+ * Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ */
+void gocore_etcd_publication_free(gocore_etcd_publication *publication);
 
 /* =================================================================================================================
  * Discovery
@@ -4912,6 +5359,14 @@ int64_t gocore_etcd_leadership_token(const gocore_etcd_leadership *leadership);
  * forked child. Since 0.1.
  */
 bool gocore_etcd_leadership_is_leader(const gocore_etcd_leadership *leadership);
+
+/* For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer held.
+ * Less than half of the TTL means that renewals are overdue.
+ *
+ * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
+ */
+int64_t gocore_etcd_leadership_remaining(const gocore_etcd_leadership *leadership);
 
 /* Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
  * gocore_etcd_leadership_resign has given it back.

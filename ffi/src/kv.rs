@@ -90,17 +90,22 @@ pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 /// For calls whose result the callback receives unchanged.
 pub(crate) type AsGiven<T> = fn(T, Arc<ClientShared>) -> T;
 
+/// Access to keys whose requests have this limit.
+pub(crate) fn timed(client: &ClientShared, limit: Limit) -> Kv {
+    let kv = client.client.kv();
+    match limit.for_request() {
+        Some(timeout) => kv.with_timeout(timeout),
+        None => kv,
+    }
+}
+
 pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     limit: Limit,
     ask: impl FnOnce(Kv) -> F + Send + 'static,
 ) -> Request<T> {
-    let kv = client.client.kv();
-    let kv = match limit.for_request() {
-        Some(timeout) => kv.with_timeout(timeout),
-        None => kv,
-    };
+    let kv = timed(client, limit);
     Box::pin(async move { ask(kv).await.map_err(|error| renamed(error, op)) })
 }
 

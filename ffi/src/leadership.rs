@@ -87,6 +87,16 @@ pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etc
     getter(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
 }
 
+/// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer held.
+/// Less than half of the TTL means that renewals are overdue.
+///
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etcd_leadership) -> i64 {
+    getter(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
+}
+
 /// Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
 /// gocore_etcd_leadership_resign has given it back.
 ///

@@ -9,10 +9,10 @@
 //! - [`version`], [`error`], [`cancel`]
 //! - [`config`], [`client`], [`subscription`], [`dispatch`], [`closing`], [`log`]
 //! - [`entry`], [`range`], [`kv`], [`txn`], [`txn_result`], [`kv_callbacks`], [`pages`], [`previous`], [`watch`],
-//!   [`watch_update`]
+//!   [`watch_update`], [`presence`], [`kv_view`]
 //! - [`loss`], [`lease`], [`lease_callbacks`], [`leases`]
 //! - [`lock`], [`lock_callbacks`], [`contenders`], [`job`], [`job_listing`]
-//! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`]
+//! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`], [`publish`], [`publication`]
 //! - [`discovery`], [`service_listing`], [`service_event`], [`service_view`], [`service_pick`]
 //! - [`config_source`], [`config_change`], [`config_source_callbacks`], [`config_version`], [`config_history`]
 //! - [`config_manager`], [`config_manager_callbacks`]
@@ -73,6 +73,10 @@ pub mod watch;
 
 pub mod watch_update;
 
+pub mod presence;
+
+pub mod kv_view;
+
 pub mod loss;
 
 pub mod lease;
@@ -98,6 +102,10 @@ pub mod registry;
 pub mod registration;
 
 pub mod registration_callbacks;
+
+pub mod publish;
+
+pub mod publication;
 
 pub mod discovery;
 

@@ -218,6 +218,16 @@ pub extern "C" fn gocore_etcd_lock_is_held(lock: *const gocore_etcd_lock) -> boo
     getter(lock, false, |lock| lock.0.is_held("lock.is_held"))
 }
 
+/// For how many milliseconds the lock stays held if etcd confirms no further renewal. 0 once it is no longer held.
+/// Less than half of the TTL means that renewals are overdue.
+///
+/// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i64 {
+    getter(lock, 0, |lock| lock.0.remaining("lock.remaining"))
+}
+
 /// Why the lock was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
 /// gocore_etcd_lock_unlock has released it.
 ///

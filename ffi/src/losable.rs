@@ -32,6 +32,7 @@ pub(crate) trait Owned: Losable {
     fn key(&self) -> &str;
     fn token(&self) -> i64;
     fn is_held(&self) -> bool;
+    fn remaining(&self) -> std::time::Duration;
     fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send;
 }
 
@@ -59,6 +60,9 @@ macro_rules! owned {
             }
             fn is_held(&self) -> bool {
                 self.$is_held()
+            }
+            fn remaining(&self) -> std::time::Duration {
+                self.remaining()
             }
             fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send {
                 self.put_with(key, value, options)
@@ -89,6 +93,11 @@ impl<T: Owned> OwnedHandle<T> {
     /// False in a forked child.
     pub(crate) fn is_held(&self, op: &'static str) -> bool {
         self.shared.get(op).is_ok_and(|shared| shared.held.is_held())
+    }
+
+    /// In milliseconds, rounded down. 0 in a forked child.
+    pub(crate) fn remaining(&self, op: &'static str) -> i64 {
+        self.shared.get(op).map_or(0, |shared| i64::try_from(shared.held.remaining().as_millis()).unwrap_or(i64::MAX))
     }
 }
 

@@ -5,13 +5,16 @@
 use std::ffi::c_void;
 
 use futures_util::stream;
-use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{begun_pause, checked_update};
+use gocore_etcd_core::{RegistrationChanges, Result};
 
 use crate::args::{handle, limit};
 use crate::callback::completion::begin;
 use crate::callback::stream::{listen, subscribe};
+use crate::callback::user_data::UserData;
+use crate::client::ClientShared;
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::out::Out;
 use crate::registration::{gocore_etcd_descriptor_update, gocore_etcd_registration, read_update};
 use crate::releasable;
 use crate::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
@@ -40,16 +43,26 @@ pub extern "C" fn gocore_etcd_registration_on_state(
 ) -> gocore_etcd_status {
     listen("registration.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let registration = handle(op, "registration", registration)?;
-        let states = stream::unfold(registration.held.changes(), |mut changes| async {
-            Some((Ok(changes.next().await?), changes))
-        });
-        let call = move |user_data, state: Result<_>| match state {
-            Ok(state) => callback(user_data, state as i32),
-            // Only after a bug in the library. The subscription ends, and `user_free` runs.
-            Err(error) => tracing::error!(%error, "the states of a registration are no longer reported"),
-        };
-        subscribe(op, &registration.client, states, user, call, |events| out.give(events.into()))
+        on_state(op, &registration.client, registration.held.changes(), callback, user, out)
     })
+}
+
+/// Subscribes a callback to the states of a registration or a publication.
+pub(crate) fn on_state(
+    op: &'static str,
+    client: &ClientShared,
+    changes: RegistrationChanges,
+    callback: extern "C" fn(*mut c_void, i32),
+    user: UserData,
+    out: Out<gocore_etcd_subscription>,
+) -> Result<()> {
+    let states = stream::unfold(changes, |mut changes| async { Some((Ok(changes.next().await?), changes)) });
+    let call = move |user_data, state: Result<_>| match state {
+        Ok(state) => callback(user_data, state as i32),
+        // Only after a bug in the library. The subscription ends, and `user_free` runs.
+        Err(error) => tracing::error!(%error, "the states of a registration are no longer reported"),
+    };
+    subscribe(op, client, states, user, call, |events| out.give(events.into()))
 }
 
 /// As gocore_etcd_registration_update, without waiting: `callback` runs exactly once with the result, possibly before

@@ -149,7 +149,7 @@ pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_
 }
 
 /// Rounds up, so that only a duration of zero becomes 0.
-fn whole_milliseconds(duration: Duration) -> i64 {
+pub(crate) fn whole_milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(i64::MAX)
 }
 

@@ -46,6 +46,21 @@ struct Listing {
     }
 };
 
+namespace detail {
+
+inline std::optional<Entry> copied(const gocore_etcd_kv_entry *entry)
+{
+    return entry == nullptr ? std::nullopt : std::optional<Entry>(std::in_place, entry);
+}
+
+/// Copies an entry and frees it.
+inline std::optional<Entry> taken_entry(gocore_etcd_kv_entry *entry)
+{
+    return copied(Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free>(entry).get());
+}
+
+} // namespace detail
+
 GOCORE_ETCD_END
 #endif
 

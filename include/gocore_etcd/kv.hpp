@@ -3,7 +3,10 @@
 #define GOCORE_ETCD_KV_HPP
 
 #include "entry.hpp"
+#include "kv_view.hpp"
+#include "presence.hpp"
 #include "previous.hpp"
+#include "publish.hpp"
 #include "put.hpp"
 #include "range.hpp"
 #include "txn.hpp"
@@ -39,11 +42,6 @@ inline gocore_etcd_get_options plain(const GetOptions &options) noexcept
 }
 
 /// Copies of results of the C interface.
-inline std::optional<Entry> copied(const gocore_etcd_kv_entry *entry)
-{
-    return entry == nullptr ? std::nullopt : std::optional<Entry>(std::in_place, entry);
-}
-
 inline Listing copied(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
 
 inline TxnResult copied(const gocore_etcd_txn_result *result) { return TxnResult(result); }
@@ -51,7 +49,8 @@ inline TxnResult copied(const gocore_etcd_txn_result *result) { return TxnResult
 } // namespace detail
 
 /// Keys and values. It does not keep its client alive: the client must outlive it.
-class Kv : public WithWatches<Kv>, public WithPrevious<Kv> {
+class Kv : public WithWatches<Kv>, public WithPrevious<Kv>, public WithPresence<Kv>, public WithViews<Kv>,
+           public WithPublishing<Kv> {
 public:
     explicit Kv(gocore_etcd_client *client) noexcept : client_(client) {}
     gocore_etcd_client *get() const noexcept { return client_; }
@@ -64,8 +63,7 @@ public:
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_get(client_, key.data(), key.size(), &given, options.timeout.for_request(), &found,
                                detail::Slot(error));
-            const detail::Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free> entry(found);
-            return detail::copied(entry.get());
+            return detail::taken_entry(found);
         });
     }
     /// As get, without blocking. `handler(std::optional<Entry>, Error)` runs exactly once with the result, possibly

@@ -30,6 +30,8 @@ public:
     int64_t token() const noexcept { return gocore_etcd_leadership_token(handle_.get()); }
     /// Whether this leadership is held. This is a wait-free read. Once false, it stays false.
     bool is_leader() const noexcept { return gocore_etcd_leadership_is_leader(handle_.get()); }
+    /// How long it stays held if etcd confirms no further renewal. Zero once it is no longer held.
+    Milliseconds remaining() const noexcept { return Milliseconds(gocore_etcd_leadership_remaining(handle_.get())); }
 
     /// What the leader proclaimed last; before that, the identity it campaigned with. Empty on an error.
     std::string identity(Error &error) const noexcept

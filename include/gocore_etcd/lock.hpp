@@ -41,6 +41,8 @@ public:
     int64_t token() const noexcept { return gocore_etcd_lock_token(handle_.get()); }
     /// Whether the lock is held. This is a wait-free read. Once false, it stays false.
     bool is_held() const noexcept { return gocore_etcd_lock_is_held(handle_.get()); }
+    /// How long it stays held if etcd confirms no further renewal. Zero once it is no longer held.
+    Milliseconds remaining() const noexcept { return Milliseconds(gocore_etcd_lock_remaining(handle_.get())); }
 
     /// Releases the lock. False on an error.
     bool unlock(Timeout timeout, Error &error) const noexcept

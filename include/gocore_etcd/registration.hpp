@@ -54,6 +54,12 @@ private:
     gocore_etcd_descriptor_update plain_ = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
 };
 
+/// A C callback that passes a state to a handler.
+template <typename Handler> void report_state(void *data, int32_t state) noexcept
+{
+    guarded([&] { UserData<Handler>::of(data)(static_cast<RegistrationState>(state)); });
+}
+
 /// Waits for a running health check and frees the handle. Inside a handler, waiting fails at once.
 inline void end_registration(gocore_etcd_registration *registration) noexcept
 {
@@ -162,12 +168,9 @@ public:
     /// deregistered. Empty on an error.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
-        using Data = detail::UserData<Handler>;
-        const gocore_etcd_registration_state_callback callback = [](void *data, int32_t state) {
-            detail::guarded([&] { Data::of(data)(static_cast<RegistrationState>(state)); });
-        };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_registration_on_state(handle_.get(), callback, given..., detail::Slot(error));
+            gocore_etcd_registration_on_state(handle_.get(), detail::report_state<Handler>, given...,
+                                              detail::Slot(error));
         });
     }
 

@@ -78,9 +78,11 @@ if TYPE_CHECKING:
     from .election import Leadership, Observation
     from .job import Run
     from .kv import Kv
+    from .kv_view import KvView
     from .lease import Lease
     from .leases import Leases
     from .lock import Lock
+    from .publication import Publication
     from .registry import Registration
     from .watch import Watch
 
@@ -122,6 +124,7 @@ __all__ = [
     "Key",
     "KeyValue",
     "Kv",
+    "KvView",
     "Leader",
     "Leadership",
     "Leading",
@@ -145,6 +148,7 @@ __all__ = [
     "Pem",
     "PermissionDeniedError",
     "Problem",
+    "Publication",
     "Put",
     "PutResult",
     "PutWithPrev",
@@ -200,9 +204,11 @@ _PLACES = {
     "election": "Leadership Observation",
     "job": "Run",
     "kv": "Kv",
+    "kv_view": "KvView",
     "lease": "Lease",
     "leases": "Leases",
     "lock": "Lock",
+    "publication": "Publication",
     "registry": "Registration",
     "watch": "Watch",
 }

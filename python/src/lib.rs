@@ -91,6 +91,8 @@ mod _native {
     #[pymodule_export]
     use crate::health_check::{CheckRequest, HealthCheck, registry_health_check};
     #[pymodule_export]
+    use crate::job::{Run, job_list, job_once};
+    #[pymodule_export]
     use crate::kv::{kv_delete, kv_delete_with_prev, kv_get, kv_list, kv_put, kv_put_with_prev, kv_txn};
     #[pymodule_export]
     use crate::kv::{kv_put_if_absent, kv_wait_for};
@@ -102,8 +104,6 @@ mod _native {
     use crate::lease::{Lease, lease_grant};
     #[pymodule_export]
     use crate::leases::{leases_grant, leases_renew, leases_revoke, leases_time_to_live};
-    #[pymodule_export]
-    use crate::job::{Run, job_list, job_once};
     #[pymodule_export]
     use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
     #[pymodule_export]

@@ -19,9 +19,11 @@ from .discovery import ServiceView
 from .election import Leadership, Observation
 from .job import Run
 from .kv import Kv
+from .kv_view import KvView
 from .lease import Lease
 from .leases import Leases
 from .lock import Lock
+from .publication import Publication
 from .registry import Registration
 from .watch import Watch
 
@@ -31,11 +33,13 @@ __all__ = [
     "ConfigSource",
     "FileSource",
     "Kv",
+    "KvView",
     "Leadership",
     "Lease",
     "Leases",
     "Lock",
     "Observation",
+    "Publication",
     "Registration",
     "Run",
     "ServiceView",

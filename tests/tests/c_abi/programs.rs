@@ -40,6 +40,13 @@ async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
 }
 
 #[tokio::test]
+async fn cplusplus_programs_publish_view_create_and_await_keys() {
+    if has_cplusplus() {
+        holds("own_layout.cpp").await;
+    }
+}
+
+#[tokio::test]
 async fn c_programs_register_and_find_services() {
     hold(&["registry.c", "discovery.c"]).await;
 }

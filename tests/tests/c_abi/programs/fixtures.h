@@ -227,6 +227,20 @@ static inline gocore_etcd_service_call *a_service_call(gocore_etcd_client *clien
     return call;
 }
 
+static inline gocore_etcd_publication *a_publication(gocore_etcd_client *client)
+{
+    gocore_etcd_publication *publication;
+    EXPECT(OK, gocore_etcd_kv_publish(client, "/misuse/published", 17, "a", 1, NULL, 60000, &publication, &err));
+    return publication;
+}
+
+static inline gocore_etcd_kv_view *a_kv_view(gocore_etcd_client *client)
+{
+    gocore_etcd_kv_view *view;
+    EXPECT(OK, gocore_etcd_kv_view_new(client, "/misuse", 7, NULL, &view, &err));
+    return view;
+}
+
 static inline gocore_etcd_config_source *a_config_source(gocore_etcd_client *client)
 {
     gocore_etcd_config_source *source;

@@ -1,0 +1,88 @@
+// Keys in a layout of your own that live as long as their program, and come back after an outage.
+#ifndef GOCORE_ETCD_PUBLISH_HPP
+#define GOCORE_ETCD_PUBLISH_HPP
+
+#include "publication.hpp"
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+/// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and what
+/// the server grants counts. `timeout`: 0 is the client's request timeout.
+struct PublishOptions {
+    Milliseconds ttl{0};
+    Timeout timeout = {};
+    /// Refuse a key that exists already, with ALREADY_EXISTS, instead of replacing it.
+    bool exclusive = false;
+    /// Return at once. The key is written as soon as etcd answers, and the state is `recovering` until then.
+    bool background = false;
+};
+
+namespace detail {
+
+inline gocore_etcd_publish_options plain(const PublishOptions &options) noexcept
+{
+    gocore_etcd_publish_options plain = GOCORE_ETCD_PUBLISH_OPTIONS_INIT;
+    plain.ttl_ms = options.ttl.count();
+    plain.exclusive = options.exclusive ? 1 : 0;
+    plain.background = options.background ? 1 : 0;
+    return plain;
+}
+
+} // namespace detail
+
+/// The functions of Kv that publish keys.
+template <typename Kv> class WithPublishing {
+public:
+    /// Writes a key and keeps it in etcd until Publication::unpublish. If it disappears, or is overwritten without a lease,
+    /// it is written again as soon as etcd answers. The value has at most 1 MiB. Empty on an error.
+    [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
+                                                     const PublishOptions &options, Error &error) const noexcept
+    {
+        const gocore_etcd_publish_options given = detail::plain(options);
+        gocore_etcd_publication *publication = nullptr;
+        gocore_etcd_kv_publish(static_cast<const Kv *>(this)->get(), key.data(), key.size(), value.data(), value.size(),
+                               &given, options.timeout.for_request(), &publication, detail::Slot(error));
+        return detail::taken_as<Publication>(publication);
+    }
+    /// As publish, without blocking. `handler(std::optional<Publication>, Error)` runs exactly once with the result,
+    /// possibly before this returns. False on an error; then the handler never runs.
+    template <typename Handler>
+    bool publish_async(std::string_view key, std::string_view value, const PublishOptions &options, Handler &&handler,
+                       Error &error) const noexcept
+    {
+        const gocore_etcd_publish_options given = detail::plain(options);
+        const auto start = [&](auto... callback) {
+            return gocore_etcd_kv_publish_async(static_cast<const Kv *>(this)->get(), key.data(), key.size(),
+                                                value.data(), value.size(), &given, options.timeout.for_request(),
+                                                callback..., detail::Slot(error));
+        };
+        return detail::completed<Publication, gocore_etcd_publication>(std::forward<Handler>(handler), error, start);
+    }
+
+    // The same calls with default arguments.
+    [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
+                                                     Error &error) const noexcept
+    {
+        return publish(key, value, {}, error);
+    }
+
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    Publication publish(std::string_view key, std::string_view value, const PublishOptions &options = {}) const
+    {
+        return *detail::thrown([&](Error &error) { return publish(key, value, options, error); });
+    }
+    template <typename Handler>
+    void publish_async(std::string_view key, std::string_view value, const PublishOptions &options,
+                       Handler &&handler) const
+    {
+        detail::thrown(
+            [&](Error &error) { return publish_async(key, value, options, std::forward<Handler>(handler), error); });
+    }
+#endif
+};
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_PUBLISH_HPP

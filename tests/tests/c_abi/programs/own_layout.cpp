@@ -1,0 +1,89 @@
+// Keys in a layout of the user's own. The C++ classes call each C function of these sections.
+#include "check.hpp"
+
+using State = etcd::RegistrationState;
+
+static void published(const etcd::Client &client)
+{
+    const auto kv = client.kv();
+    const std::string key("/own/workers/\xff\0", 15);
+    const auto worker = kv.publish(key, "idle", {60s, 60s});
+    CHECK(worker.key() == key && worker.state() == State::registered && kv.get(key)->lease == worker.lease_id());
+    CHECK(thrown_by([&] { return kv.publish(key, "other", {0s, 60s, true}); }) == GOCORE_ETCD_STATUS_ALREADY_EXISTS);
+    Told<State> states;
+    const auto subscription = worker.on_state([&](State state) { states.add(state); });
+    worker.update("busy");
+    kv.remove(key);
+    CHECK(kv.wait_for(key, 60s).value == "busy");
+    worker.pause();
+    states.until([](State state) { return state == State::paused; });
+    CHECK(!kv.get(key));
+    worker.resume();
+    worker.unpublish();
+    CHECK(!kv.get(key) && thrown_by([&] { worker.update("late"); }) == GOCORE_ETCD_STATUS_CLOSED);
+
+    Counter done;
+    std::optional<etcd::Publication> later;
+    const auto count = [&](const etcd::Error &error) {
+        CHECK(!error);
+        done.add();
+    };
+    kv.publish_async(key, "a", {}, [&](std::optional<etcd::Publication> made, const etcd::Error &error) {
+        later = std::move(made);
+        count(error);
+    });
+    done.until(1);
+    later->pause_async({}, count);
+    later->update_async("b", {}, count);
+    later->resume_async({}, count);
+    done.until(4);
+    CHECK(kv.get(key)->value == "b");
+    later->unpublish_async({}, count);
+    done.until(5);
+    CHECK(!kv.get(key));
+}
+
+static void viewed(const etcd::Client &client)
+{
+    const auto kv = client.kv();
+    kv.put("/own/view/1", "a");
+    const auto view = kv.view(etcd::Range::prefix("/own/view/"));
+    view.wait_synced(1, 60s);
+    Told<int64_t> revisions;
+    const auto changes = view.on_change([&](int64_t revision, const etcd::Error &) { revisions.add(revision); });
+    CHECK(revisions.nth(0) == view.revision() && view.get("/own/view/1")->value == "a" && !view.get("/own/view/2"));
+    const int64_t revision = kv.put("/own/view/2", "b");
+    CHECK(revisions.nth(1) == revision && view.size() == 2 && view.age() == 0s);
+    CHECK(view.list().entries.at(1).value == "b" && view.list().revision == revision);
+    etcd::Error error;
+    CHECK(!view.wait_synced(3, 10ms, error) && error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
+}
+
+static void created_and_awaited(const etcd::Client &client)
+{
+    const auto kv = client.kv();
+    CHECK(thrown_by([&] { return kv.wait_for("/own/ready", 10ms); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
+    Told<int64_t> awaited, created;
+    kv.wait_for_async("/own/ready", {}, nullptr, [&](auto entry, const etcd::Error &) { awaited.add(entry->mod_revision); });
+    CHECK(kv.put_if_absent("/own/ready", "first") == awaited.nth(0));
+    kv.put_if_absent_async("/own/ready", "second", {}, [&](int64_t at, const etcd::Error &error) { created.add(error ? -1 : at); });
+    CHECK(created.nth(0) == 0 && kv.wait_for("/own/ready").value == "first");
+    etcd::CancelToken cancel;
+    cancel.cancel();
+    CHECK(thrown_by([&] { return kv.wait_for("/own/never", {}, &cancel); }) == GOCORE_ETCD_STATUS_CANCELLED);
+}
+
+int main(int argc, char **argv)
+{
+    CHECK(argc > 1);
+    auto client = etcd::Client::connect(config_of(argv));
+    published(client);
+    viewed(client);
+    created_and_awaited(client);
+    const auto lock = client.lock("own", {60s});
+    const auto leadership = client.campaign("own", "me", {60s});
+    CHECK(lock.remaining() > 0s && lock.remaining() < 60s && leadership.remaining() > 0s);
+    client.close();
+    CHECK(lock.remaining() == 0s && leadership.remaining() == 0s);
+    return 0;
+}
