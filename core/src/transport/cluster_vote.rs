@@ -4,7 +4,8 @@
 //! over only if most addresses keep reporting it and none reports ours. Addresses that have never answered do not count
 //! then: `localhost` also stands for `::1`, where usually nothing listens.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::time::BootTime;
@@ -35,6 +36,8 @@ pub(super) enum Outcome {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Voter {
+    /// Endpoints that are spellings of the same address have one vote.
+    socket: Option<SocketAddr>,
     /// The last id that the address reported. None if it has never answered.
     id: Option<u64>,
     /// When the first and the last of the uninterrupted reports of `id` came.
@@ -85,6 +88,11 @@ impl ClusterVote {
         self.voters.insert(address, Voter::default());
     }
 
+    pub(super) fn locate(&mut self, address: u32, socket: Option<SocketAddr>) {
+        // All hosts of the simulation have the port 0.
+        self.voters.entry(address).and_modify(|voter| voter.socket = socket.filter(|socket| socket.port() != 0));
+    }
+
     pub(super) fn remove(&mut self, address: u32) {
         self.voters.remove(&address);
     }
@@ -94,7 +102,7 @@ impl ClusterVote {
         let Some(voter) = self.voters.get_mut(&address) else { return };
         let earlier = voter.reported.filter(|_| voter.id == Some(id));
         let (first, reports) = earlier.map_or((now, 1), |(first, _)| (first, voter.reports.saturating_add(1)));
-        *voter = Voter { id: Some(id), reported: Some((first, now)), reports, failed: None };
+        *voter = Voter { id: Some(id), reported: Some((first, now)), reports, failed: None, ..*voter };
         self.first_answer.get_or_insert(now);
     }
 
@@ -127,7 +135,7 @@ impl ClusterVote {
 
     fn choose(&mut self, now: BootTime) -> Outcome {
         let Some(first_answer) = self.first_answer else { return Outcome::Wait(now.plus(self.start_wait)) };
-        let mut votes: Vec<u64> = self.voters.values().filter_map(Voter::vote).collect();
+        let mut votes = self.tally(Voter::vote);
         // An address that failed long ago may have come up together with the one that has answered.
         let has_just_failed = |voter: &Voter| voter.failed.is_some_and(|at| at.plus(self.start_wait) >= first_answer);
         let end = first_answer.plus(self.start_wait);
@@ -151,9 +159,15 @@ impl ClusterVote {
         if self.voters.values().any(|voter| voter.vote() == Some(old)) {
             return None;
         }
-        let votes: Vec<u64> = self.voters.values().filter_map(Voter::lasting_vote).collect();
-        let has_named_a_cluster = |voter: &&Voter| voter.id.is_some_and(|id| id != UNKNOWN_CLUSTER);
-        majority(&votes, self.voters.values().filter(has_named_a_cluster).count())
+        let votes = self.tally(Voter::lasting_vote);
+        let has_named_a_cluster = |voter: &Voter| voter.id.filter(|id| *id != UNKNOWN_CLUSTER).map(drop);
+        majority(&votes, self.tally(has_named_a_cluster).len())
+    }
+
+    /// What the voters say, once for each socket address.
+    fn tally<T: Ord>(&self, says: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
+        let said = self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), says(voter)?)));
+        said.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
     }
 }
 

@@ -59,7 +59,10 @@ pub(super) struct Endpoint {
 impl Endpoint {
     pub(super) fn new(id: EndpointId, address: Address, target: Arc<Target>, shared: Arc<SharedState>) -> Arc<Self> {
         let health = Health::new();
-        shared.cluster.record(|vote| vote.add(id.0));
+        shared.cluster.record(|vote| {
+            vote.add(id.0);
+            vote.locate(id.0, target.socket());
+        });
         let connector = Connector { target, admission: admission(id, &address, &shared) };
         Arc::new(Self {
             id,
@@ -92,6 +95,7 @@ impl Endpoint {
 
     /// Sets the address that the lookup of the host name has found.
     pub(super) fn locate(&self, socket: SocketAddr) {
+        self.shared.cluster.record(|vote| vote.locate(self.id.0, Some(socket)));
         self.target().locate(Location::At(socket));
         self.report(HealthSignal::Answered);
     }

@@ -36,8 +36,10 @@ async fn until_refused(client: &Client, id: &str) {
 #[tokio::test]
 async fn a_tie_between_two_clusters_is_an_error_that_names_both() {
     let (one, other) = tokio::join!(Server::plain(), Server::plain());
-    let (ids, config) = ([cluster_id(&one).await, cluster_id(&other).await], [one.endpoint(), other.endpoint()]);
-    let config = ClientConfig::new(config);
+    let ids = [cluster_id(&one).await, cluster_id(&other).await];
+    // Another spelling of an address has no vote of its own.
+    let spelling = one.endpoint().replace("127.0.0.1", "127.1");
+    let config = ClientConfig::new([one.endpoint(), spelling, other.endpoint()]);
     let error = refused_as(ErrorKind::Unavailable, config.clone(), &["majority", &ids[0], &ids[1]]).await;
     assert!(!error.is_retryable(), "{error}");
 
