@@ -260,6 +260,12 @@ typedef struct gocore_etcd_lease gocore_etcd_lease;
  */
 typedef struct gocore_etcd_lease_info gocore_etcd_lease_info;
 
+/* The ids of leases.
+ *
+ * Ownership: freed with gocore_etcd_lease_listing_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_lease_listing gocore_etcd_lease_listing;
+
 /* A held lock. It lives until it is unlocked, freed or lost; the time limit of the call that acquired it does not
  * matter.
  *
@@ -273,11 +279,23 @@ typedef struct gocore_etcd_lock gocore_etcd_lock;
  */
 typedef struct gocore_etcd_log_record gocore_etcd_log_record;
 
+/* The members of a cluster.
+ *
+ * Ownership: freed with gocore_etcd_member_listing_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_member_listing gocore_etcd_member_listing;
+
 /* A published key. It stays in etcd until it is unpublished or freed, or its client is closed.
  *
  * Ownership: freed with gocore_etcd_publication_free; it keeps its client alive. Threads: any number at once.
  */
 typedef struct gocore_etcd_publication gocore_etcd_publication;
+
+/* The response to a raw call.
+ *
+ * Ownership: freed with gocore_etcd_raw_response_free. Threads: any number may read it at once.
+ */
+typedef struct gocore_etcd_raw_response gocore_etcd_raw_response;
 
 /* A registered instance. It stays registered until it is deregistered or freed, or its client is closed.
  *
@@ -1094,11 +1112,15 @@ typedef struct gocore_etcd_range_options {
     int32_t serializable;
     /* Must be zero. */
     int32_t reserved_2;
+    /* 1: leaves out puts. Snapshots are complete nevertheless, and a coalesced update may be empty. For watching. */
+    int32_t no_put;
+    /* 1: leaves out deletes, in the same way. For watching. */
+    int32_t no_delete;
 } gocore_etcd_range_options;
 
 /* Every field of gocore_etcd_range_options at its default. */
 #define GOCORE_ETCD_RANGE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 /* =================================================================================================================
  * Keys and values
@@ -1706,8 +1728,10 @@ typedef void (*gocore_etcd_kv_watch_callback)(void *user_data, const gocore_etcd
 /* Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys first, and then every
  * change. `*subscription` is the subscription.
  *
- * `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision` and `prev_kv` can be
- * used for watching. The range may have any size. The first update is a snapshot, apart from updates of the kind
+ * `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`
+ * and `no_delete` can be used for watching.
+ *
+ * The range may have any size. The first update is a snapshot, apart from updates of the kind
  * GOCORE_ETCD_UPDATE_CONNECTED, which report whenever the connection is lost or restored; at the beginning it counts
  * as lost. While etcd is unavailable, the watch waits. If etcd denies access to the range, this is reported once, as
  * GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again. For a slow callback up to 4,096 changes or 32 MiB are kept.
@@ -2405,6 +2429,389 @@ const uint8_t *gocore_etcd_lease_info_key(const gocore_etcd_lease_info *info,
  * Ownership: takes `info`. Threads: any. Errors: none. Since 0.2.
  */
 void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
+
+/* =================================================================================================================
+ * List of leases
+ *
+ * The ids of all leases in etcd.
+ */
+
+/* Receives the result of gocore_etcd_leases_list_async. With another status than GOCORE_ETCD_STATUS_OK, `listing` is
+ * NULL. The callback owns it and `err`, and must free them.
+ */
+typedef void (*gocore_etcd_leases_list_callback)(void *user_data,
+                                                 gocore_etcd_status status,
+                                                 gocore_etcd_lease_listing *listing,
+                                                 gocore_etcd_error *err);
+
+/* Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease that
+ * was just granted at another member may be missing.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+ *
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not
+ * read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
+                                           int64_t timeout_ms,
+                                           gocore_etcd_lease_listing **listing,
+                                           gocore_etcd_error **err);
+
+/* As gocore_etcd_leases_list, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_leases_list_async(gocore_etcd_client *client,
+                                                 int64_t timeout_ms,
+                                                 gocore_etcd_leases_list_callback callback,
+                                                 void *user_data,
+                                                 gocore_etcd_user_free user_free,
+                                                 gocore_etcd_error **err);
+
+/* The number of leases.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+size_t gocore_etcd_lease_listing_len(const gocore_etcd_lease_listing *listing);
+
+/* The id at `index`, or 0 beyond the last.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_lease_listing_id(const gocore_etcd_lease_listing *listing, size_t index);
+
+/* Frees `listing`. NULL is allowed.
+ *
+ * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_lease_listing_free(gocore_etcd_lease_listing *listing);
+
+/* =================================================================================================================
+ * Cluster
+ *
+ * The members of the cluster and their status, the current revision, and compaction. Each call is retried until its
+ * timeout.
+ */
+
+/* Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status than
+ * GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
+ */
+typedef void (*gocore_etcd_cluster_members_callback)(void *user_data,
+                                                     gocore_etcd_status status,
+                                                     gocore_etcd_member_listing *listing,
+                                                     gocore_etcd_error *err);
+
+/* Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK, `revision`
+ * is 0, and the callback owns `err` and must free it.
+ */
+typedef void (*gocore_etcd_cluster_revision_callback)(void *user_data,
+                                                      gocore_etcd_status status,
+                                                      int64_t revision,
+                                                      gocore_etcd_error *err);
+
+/* Lists the members, sorted by name and without their status. Needs a quorum.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+ *
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+ * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
+                                               int64_t timeout_ms,
+                                               gocore_etcd_member_listing **listing,
+                                               gocore_etcd_error **err);
+
+/* As gocore_etcd_cluster_members, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_cluster_members_callback callback,
+                                                     void *user_data,
+                                                     gocore_etcd_user_free user_free,
+                                                     gocore_etcd_error **err);
+
+/* Lists the members, sorted by name, each with its status. Works without a quorum.
+ *
+ * The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
+ * and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error then
+ * says why.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
+ * addresses; no proposal.
+ *
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+ * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
+                                              int64_t timeout_ms,
+                                              gocore_etcd_member_listing **listing,
+                                              gocore_etcd_error **err);
+
+/* As gocore_etcd_cluster_status, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_status_async(gocore_etcd_client *client,
+                                                    int64_t timeout_ms,
+                                                    gocore_etcd_cluster_members_callback callback,
+                                                    void *user_data,
+                                                    gocore_etcd_user_free user_free,
+                                                    gocore_etcd_error **err);
+
+/* Reads the current revision of the store. It includes every write that was finished before.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not read below the
+ * client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
+                                                int64_t timeout_ms,
+                                                int64_t *revision,
+                                                gocore_etcd_error **err);
+
+/* As gocore_etcd_cluster_revision, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_revision_async(gocore_etcd_client *client,
+                                                      int64_t timeout_ms,
+                                                      gocore_etcd_cluster_revision_callback callback,
+                                                      void *user_data,
+                                                      gocore_etcd_user_free user_free,
+                                                      gocore_etcd_error **err);
+
+/* Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if that
+ * history was removed already.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or was
+ * not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ * unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
+                                               int64_t revision,
+                                               int64_t timeout_ms,
+                                               gocore_etcd_error **err);
+
+/* As gocore_etcd_cluster_compact, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_cluster_compact_async(gocore_etcd_client *client,
+                                                     int64_t revision,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_done_callback callback,
+                                                     void *user_data,
+                                                     gocore_etcd_user_free user_free,
+                                                     gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Members
+ *
+ * What gocore_etcd_cluster_members and gocore_etcd_cluster_status return. For an `index` beyond the last member, each
+ * function returns 0, false or NULL. The version and what follows it are the status: they are zero or empty after
+ * gocore_etcd_cluster_members, and for a member that has an error.
+ */
+
+/* The number of members.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+size_t gocore_etcd_member_listing_len(const gocore_etcd_member_listing *listing);
+
+/* The id of the member at `index`. etcdctl shows it in hexadecimal digits.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+uint64_t gocore_etcd_member_listing_id(const gocore_etcd_member_listing *listing, size_t index);
+
+/* Its name. Empty if the member was added and has not started yet.
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_name(const gocore_etcd_member_listing *listing,
+                                            size_t index);
+
+/* The URL number `n` that it advertises to clients, or NULL beyond the last.
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_client_url(const gocore_etcd_member_listing *listing,
+                                                  size_t index,
+                                                  size_t n);
+
+/* The URL number `n` at which the other members reach it, or NULL beyond the last.
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_peer_url(const gocore_etcd_member_listing *listing,
+                                                size_t index,
+                                                size_t n);
+
+/* Whether it is a learner, which does not vote.
+ *
+ * Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+bool gocore_etcd_member_listing_is_learner(const gocore_etcd_member_listing *listing, size_t index);
+
+/* Why it has not reported its status. NULL if it has, or was not asked.
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_error(const gocore_etcd_member_listing *listing,
+                                             size_t index);
+
+/* Its version of etcd, such as "3.6.5".
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_version(const gocore_etcd_member_listing *listing,
+                                               size_t index);
+
+/* Whether it is the leader.
+ *
+ * Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+bool gocore_etcd_member_listing_is_leader(const gocore_etcd_member_listing *listing, size_t index);
+
+/* The id of the leader that it knows. 0 if it knows none.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+uint64_t gocore_etcd_member_listing_leader(const gocore_etcd_member_listing *listing, size_t index);
+
+/* The revision that it has applied.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_member_listing_revision(const gocore_etcd_member_listing *listing, size_t index);
+
+/* The size of its database file in bytes. The quota applies to it.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_member_listing_db_size(const gocore_etcd_member_listing *listing, size_t index);
+
+/* The bytes of that file that are in use. Defragmenting frees the rest.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+int64_t gocore_etcd_member_listing_db_size_in_use(const gocore_etcd_member_listing *listing,
+                                                  size_t index);
+
+/* The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
+ * cluster.
+ *
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const char *gocore_etcd_member_listing_alarm(const gocore_etcd_member_listing *listing,
+                                             size_t index,
+                                             size_t n);
+
+/* Frees `listing`. NULL is allowed.
+ *
+ * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_member_listing_free(gocore_etcd_member_listing *listing);
+
+/* =================================================================================================================
+ * Raw calls
+ *
+ * Any unary call of etcd's API, as protobuf bytes.
+ */
+
+/* Receives the result of gocore_etcd_client_raw_call_async. With another status than GOCORE_ETCD_STATUS_OK, `response`
+ * is NULL. The callback owns it and `err`, and must free them.
+ */
+typedef void (*gocore_etcd_raw_call_callback)(void *user_data,
+                                              gocore_etcd_status status,
+                                              gocore_etcd_raw_response *response,
+                                              gocore_etcd_error *err);
+
+/* Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are protobuf
+ * bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
+ *
+ * `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
+ * treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
+ *
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request; the proposals depend on the method.
+ *
+ * Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is not
+ * a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED if
+ * etcd is unavailable; CLOSED. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
+                                               const char *method,
+                                               const void *request,
+                                               size_t request_len,
+                                               int64_t timeout_ms,
+                                               gocore_etcd_raw_response **response,
+                                               gocore_etcd_error **err);
+
+/* As gocore_etcd_client_raw_call, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
+ *
+ * The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
+ *
+ * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_client_raw_call_async(gocore_etcd_client *client,
+                                                     const char *method,
+                                                     const void *request,
+                                                     size_t request_len,
+                                                     int64_t timeout_ms,
+                                                     gocore_etcd_raw_call_callback callback,
+                                                     void *user_data,
+                                                     gocore_etcd_user_free user_free,
+                                                     gocore_etcd_error **err);
+
+/* The encoded message. `*len` (which may be NULL) is its length, which may be 0.
+ *
+ * Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL. Threads: any. Errors: none. Since 0.3.
+ */
+const uint8_t *gocore_etcd_raw_response_data(const gocore_etcd_raw_response *response,
+                                             size_t *len);
+
+/* Frees `response`. NULL is allowed.
+ *
+ * Ownership: takes `response`. Threads: any. Errors: none. Since 0.3.
+ */
+void gocore_etcd_raw_response_free(gocore_etcd_raw_response *response);
 
 /* =================================================================================================================
  * Lock

@@ -82,7 +82,7 @@ impl Settings {
         let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, Connect::Lazy));
         let Connect::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
         let mut last = None;
-        let tries = async {
+        let tries = Box::pin(async {
             loop {
                 match Client::connect(config.clone()).await {
                     Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
@@ -95,7 +95,7 @@ impl Settings {
                     result => return Ok(result?),
                 }
             }
-        };
+        });
         let Some(deadline) = deadline else { return tries.await };
         timeout_at(deadline, tries).await.unwrap_or_else(|_| {
             let cause = last.map_or(String::new(), |error| format!(": {error}"));

@@ -28,6 +28,7 @@
 //! - [`config`]: configuration documents in etcd or in a file, and the [manager](config::Manager) that merges them into
 //!   a program's settings
 //! - [`kv`]: reading, writing and watching keys; [`Lease`] and [`Leases`]: leases for keys of your own
+//! - [`Cluster`]: members, their status and compaction; [`Client::raw_call`]: any other call of etcd's API
 //!
 //! `ARCHITECTURE.md` in the repository describes the internal modules.
 //!
@@ -66,6 +67,7 @@ pub mod bridge;
 mod cache;
 mod client;
 mod client_config;
+mod cluster;
 mod concurrency_limit;
 pub mod config;
 mod contender;
@@ -85,6 +87,7 @@ mod monitoring;
 mod mutex;
 mod publisher;
 mod range;
+mod raw_call;
 pub mod registry;
 mod session;
 #[cfg(simulation)]
@@ -102,6 +105,7 @@ mod wire;
 
 pub use client::Client;
 pub use client_config::{ClientConfig, Pem, TlsConfig};
+pub use cluster::{Cluster, Member, MemberStatus};
 pub use config::Manager as ConfigManager;
 pub use config::{ConfigChange, ConfigSourceOptions, ConfigWatch, Document};
 pub use config::{EtcdSource, FileSource, Source, SourceWatch};
@@ -133,6 +137,7 @@ mod documents {
     }
     pages! {
         Readme "../../README.md"
+        Cluster "../../docs/cluster.md"
         Configuration "../../docs/configuration.md"
         Deployment "../../docs/deployment.md"
         Elections "../../docs/elections.md"

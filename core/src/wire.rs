@@ -9,14 +9,21 @@ use etcd_client::proto::{
 };
 use prost::{Message, Oneof};
 
+mod cluster;
 mod streams;
 
+pub(crate) use self::cluster::{CompactionRequest, LeaseLeasesRequest, RawMessage};
 pub(crate) use self::streams::{LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse};
 
 /// A message that is answered with a single message.
 pub(crate) trait Request: Message {
     const METHOD: Method;
     type Answer: Message + Default;
+
+    /// Differs from `METHOD` only for a message that the user has encoded.
+    fn method(&self) -> Method {
+        Self::METHOD
+    }
 }
 
 /// A gRPC method.

@@ -63,7 +63,7 @@ pub type gocore_etcd_leases_time_to_live_callback = Option<
     ),
 >;
 
-fn request<T, F: Future<Output = Result<T>> + Send>(
+pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     timeout_ms: i64,

@@ -10,7 +10,8 @@
 //! - [`config`], [`client`], [`subscription`], [`dispatch`], [`closing`], [`log`]
 //! - [`entry`], [`range`], [`kv`], [`txn`], [`txn_result`], [`kv_callbacks`], [`pages`], [`previous`], [`watch`],
 //!   [`watch_update`], [`presence`], [`kv_view`]
-//! - [`loss`], [`lease`], [`lease_callbacks`], [`leases`]
+//! - [`loss`], [`lease`], [`lease_callbacks`], [`leases`], [`lease_listing`]
+//! - [`cluster`], [`member_listing`], [`raw_call`]
 //! - [`lock`], [`lock_callbacks`], [`contenders`], [`job`], [`job_listing`]
 //! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`], [`publish`], [`publication`]
 //! - [`discovery`], [`service_listing`], [`service_event`], [`service_view`], [`service_pick`]
@@ -84,6 +85,14 @@ pub mod lease;
 pub mod lease_callbacks;
 
 pub mod leases;
+
+pub mod lease_listing;
+
+pub mod cluster;
+
+pub mod member_listing;
+
+pub mod raw_call;
 
 pub mod lock;
 

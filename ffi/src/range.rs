@@ -70,6 +70,10 @@ pub struct gocore_etcd_range_options {
     pub serializable: i32,
     /// Must be zero.
     pub reserved_2: i32,
+    /// 1: leaves out puts. Snapshots are complete nevertheless, and a coalesced update may be empty. For watching.
+    pub no_put: i32,
+    /// 1: leaves out deletes, in the same way. For watching.
+    pub no_delete: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -88,7 +92,8 @@ pub(crate) enum Use {
 /// The options that only a watch uses.
 pub(crate) fn watch_options(op: &'static str, options: *const gocore_etcd_range_options) -> Result<WatchOptions> {
     let Some(given) = input(op, "options", options)? else { return Ok(WatchOptions::new()) };
-    Ok(WatchOptions::new().start_revision(given.start_revision).prev_kv(given.prev_kv != 0))
+    let options = WatchOptions::new().start_revision(given.start_revision).prev_kv(given.prev_kv != 0);
+    Ok(options.no_put(given.no_put != 0).no_delete(given.no_delete != 0))
 }
 
 /// The range for the parameters `key` and `options` of a function.
@@ -186,7 +191,12 @@ fn read_named(
         ("max_create_revision", given.max_create_revision != 0),
         ("serializable", serializable),
     ];
-    let watches = [("start_revision", given.start_revision != 0), ("prev_kv", with_previous)];
+    let watches = [
+        ("start_revision", given.start_revision != 0),
+        ("prev_kv", with_previous),
+        ("no_put", flag(op, format_args!("{name}.no_put"), given.no_put)?),
+        ("no_delete", flag(op, format_args!("{name}.no_delete"), given.no_delete)?),
+    ];
     let (this, foreign) = match purpose {
         Use::Read => ("reads", [("watching", &watches[..]), ("", &[])]),
         Use::Delete => ("deletes", [("reading", &reads[..]), ("watching", &watches[..])]),

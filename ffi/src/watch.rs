@@ -25,8 +25,10 @@ pub type gocore_etcd_kv_watch_callback =
 /// Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys first, and then every
 /// change. `*subscription` is the subscription.
 ///
-/// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision` and `prev_kv` can be
-/// used for watching. The range may have any size. The first update is a snapshot, apart from updates of the kind
+/// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`
+/// and `no_delete` can be used for watching.
+///
+/// The range may have any size. The first update is a snapshot, apart from updates of the kind
 /// GOCORE_ETCD_UPDATE_CONNECTED, which report whenever the connection is lost or restored; at the beginning it counts
 /// as lost. While etcd is unavailable, the watch waits. If etcd denies access to the range, this is reported once, as
 /// GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again. For a slow callback up to 4,096 changes or 32 MiB are kept.

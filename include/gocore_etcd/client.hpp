@@ -2,6 +2,7 @@
 #ifndef GOCORE_ETCD_CLIENT_HPP
 #define GOCORE_ETCD_CLIENT_HPP
 
+#include "cluster.hpp"
 #include "config.hpp"
 #include "config_source.hpp"
 #include "discovery.hpp"
@@ -11,6 +12,7 @@
 #include "kv.hpp"
 #include "lease.hpp"
 #include "lock.hpp"
+#include "raw_call.hpp"
 #include "registry.hpp"
 
 #include <optional>
@@ -39,6 +41,8 @@ inline void end(gocore_etcd_client *client) noexcept
 /// class has the functions of one capability and is described in the file of that capability.
 class [[nodiscard]] Client : public WithKv<Client>,
                              public WithLeases<Client>,
+                             public WithCluster<Client>,
+                             public WithRawCalls<Client>,
                              public WithLocks<Client>,
                              public WithContenders<Client>,
                              public WithJobs<Client>,

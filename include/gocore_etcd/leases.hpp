@@ -45,6 +45,14 @@ inline std::optional<LeaseInfo> copied_lease(const gocore_etcd_lease_info *info)
     return info == nullptr ? std::nullopt : std::optional<LeaseInfo>(std::in_place, info);
 }
 
+inline std::vector<int64_t> copied_ids(const gocore_etcd_lease_listing *listing)
+{
+    std::vector<int64_t> ids(gocore_etcd_lease_listing_len(listing));
+    for (size_t n = 0; n < ids.size(); ++n)
+        ids[n] = gocore_etcd_lease_listing_id(listing, n);
+    return ids;
+}
+
 } // namespace detail
 
 /// Grants, renews, reads and revokes leases by their id. A lease ends when its TTL has passed without a renewal, or when
@@ -131,8 +139,29 @@ public:
             return gocore_etcd_leases_revoke_async(client_, id, timeout.for_request(), callback..., detail::Slot(error));
         });
     }
+    /// The ids of all leases of all clients, in ascending order. A lease that was just granted at another member may be
+    /// missing. Empty on an error.
+    std::vector<int64_t> list(Timeout timeout, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            gocore_etcd_lease_listing *result = nullptr;
+            gocore_etcd_leases_list(client_, timeout.for_request(), &result, detail::Slot(error));
+            const detail::Handle<gocore_etcd_lease_listing, gocore_etcd_lease_listing_free> owned(result);
+            return detail::copied_ids(owned.get());
+        });
+    }
+    template <typename Handler>
+    bool list_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        const auto start = [&](auto... callback) {
+            return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::Slot(error));
+        };
+        return detail::copied_to<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
+                                 detail::copied_ids>(std::forward<Handler>(handler), error, start);
+    }
 
     // The same calls with default arguments.
+    std::vector<int64_t> list(Error &error) const noexcept { return list({}, error); }
     int64_t grant(Milliseconds ttl, Error &error) const noexcept { return grant(ttl, {}, error); }
     Milliseconds renew(int64_t id, Error &error) const noexcept { return renew(id, {}, error); }
     std::optional<LeaseInfo> time_to_live(int64_t id, Error &error) const noexcept
@@ -179,6 +208,14 @@ public:
     template <typename Handler> void revoke_async(int64_t id, Timeout timeout, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return revoke_async(id, timeout, std::forward<Handler>(handler), error); });
+    }
+    std::vector<int64_t> list(Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return list(timeout, error); });
+    }
+    template <typename Handler> void list_async(Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) { return list_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

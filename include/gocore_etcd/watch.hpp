@@ -17,6 +17,9 @@ struct WatchOptions {
     int64_t start_revision = 0;
     /// Whether each change includes the previous key-value pair, see WatchUpdate::prev_kv.
     bool prev_kv = false;
+    /// Whether to leave out puts, or deletes. Snapshots are complete nevertheless, and a coalesced update may be empty.
+    bool no_put = false;
+    bool no_delete = false;
 };
 
 /// The functions of Kv for watches.
@@ -38,6 +41,8 @@ public:
         gocore_etcd_range_options options = detail::plain(range);
         options.start_revision = how.start_revision;
         options.prev_kv = how.prev_kv ? 1 : 0;
+        options.no_put = how.no_put ? 1 : 0;
+        options.no_delete = how.no_delete ? 1 : 0;
         const gocore_etcd_kv_watch_callback callback = [](void *data, const gocore_etcd_kv_update *update) {
             const WatchUpdate kept(update);
             detail::guarded([&] { Data::of(data)(kept); });

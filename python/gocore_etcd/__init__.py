@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from . import config as config
     from ._bytes import Key, Value
     from ._calls.election import Observer
+    from ._cluster import Member, MemberStatus
     from ._config import Pem, TlsConfig
     from ._config_source import ConfigChange, ConfigVersion
     from ._contender import Contender
@@ -73,6 +74,7 @@ if TYPE_CHECKING:
     from ._updates import Change, WatchUpdate
     from .candidacy import Candidacy
     from .client import Client
+    from .cluster import Cluster
     from .config_source import ConfigSource, FileSource
     from .discovery import ServiceView
     from .election import Leadership, Observation
@@ -98,6 +100,7 @@ __all__ = [
     "Client",
     "ClientStatus",
     "ClosedError",
+    "Cluster",
     "Cmp",
     "CompactedError",
     "Compare",
@@ -137,6 +140,8 @@ __all__ = [
     "Lost",
     "LostError",
     "MalformedError",
+    "Member",
+    "MemberStatus",
     "NotAcquiredError",
     "NotFoundError",
     "Observation",
@@ -189,6 +194,7 @@ _PLACES = {
     "_election": "AGAIN Again CandidacyState Leader Leading Lost Resigned Waiting",
     "_handlers": "Subscription",
     "_job": "Job",
+    "_cluster": "Member MemberStatus",
     "_leases": "LeaseInfo",
     "_loss": "LossReason",
     "_native": "Changes Connected Delete DeleteWithPrev Document Guard KeyValue Put PutWithPrev Snapshot",
@@ -206,6 +212,7 @@ _PLACES = {
     "kv": "Kv",
     "kv_view": "KvView",
     "lease": "Lease",
+    "cluster": "Cluster",
     "leases": "Leases",
     "lock": "Lock",
     "publication": "Publication",

@@ -9,6 +9,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 __all__ = [
+    "cluster",
     "config",
     "config_source",
     "contender",
@@ -24,6 +25,7 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
+    from . import _cluster as cluster
     from . import _config as config
     from . import _config_source as config_source
     from . import _contender as contender
@@ -48,6 +50,7 @@ else:
             setattr(self, member, found)  # so that the next use is fast
             return found
 
+    cluster = _Module("_cluster")
     config = _Module("_config")
     config_source = _Module("_config_source")
     contender = _Module("_contender")
@@ -69,7 +72,7 @@ def load() -> None:
     """
     for name in ("_config", "_config_source", "_discovery", "_election", "_registry", "_service_call", "_txn"):
         import_module(f"{__package__}.{name}")
-    for name in ("_health_check", "_plain", "kv", "leases"):
+    for name in ("_health_check", "_cluster", "_plain", "kv", "leases"):
         import_module(f"{__package__}.{name}")
     for name in ("copy", "inspect", "random"):
         import_module(name)

@@ -10,6 +10,7 @@ from ._calls.leaving import Leaving
 from ._errors import DeadlineExceededError
 from ._time import DEFAULT, Timeout
 from .candidacy import WithCandidacies
+from .cluster import WithCluster
 from .config_source import WithConfigSources
 from .discovery import WithDiscovery
 from .election import WithElections
@@ -25,7 +26,15 @@ if TYPE_CHECKING:
 
 
 class Client(
-    WithLeases, WithLocks, WithJobs, WithElections, WithCandidacies, WithRegistry, WithDiscovery, WithConfigSources
+    WithLeases,
+    WithLocks,
+    WithJobs,
+    WithElections,
+    WithCandidacies,
+    WithRegistry,
+    WithDiscovery,
+    WithConfigSources,
+    WithCluster,
 ):
     """A client of an etcd cluster, for blocking calls from any number of threads.
 

@@ -207,7 +207,14 @@ class Kv(KvBase):
 
     @overload
     def watch(
-        self, key: Key | Range, handler: None = None, *, start_revision: int = 0, prev_kv: bool = False
+        self,
+        key: Key | Range,
+        handler: None = None,
+        *,
+        start_revision: int = 0,
+        prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Watch[WatchUpdate]: ...
     @overload
     def watch(
@@ -217,6 +224,8 @@ class Kv(KvBase):
         *,
         start_revision: int = 0,
         prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Subscription: ...
     def watch(
         self,
@@ -225,6 +234,8 @@ class Kv(KvBase):
         *,
         start_revision: int = 0,
         prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Watch[WatchUpdate] | Subscription:
         """Watch a key or a range: first its current state, then every change, without gaps or duplicates.
 
@@ -252,6 +263,8 @@ class Kv(KvBase):
                 means none.
             prev_kv: whether each change contains the previous key and value, as :class:`PutWithPrev` or
                 :class:`DeleteWithPrev`.
+            no_put: whether to leave out puts. Snapshots are complete nevertheless, and a coalesced update may be empty.
+            no_delete: whether to leave out deletes, in the same way.
 
         The watch resumes after any failure. Starting never waits. At most 4,096 changes or 32 MB are kept for a slow
         consumer. Beyond that, only the newest change of each key is kept. If that is still too much, a new snapshot
@@ -261,4 +274,4 @@ class Kv(KvBase):
         trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.
 
         """
-        return deliver(self._watch(key, start_revision, prev_kv), handler)
+        return deliver(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)

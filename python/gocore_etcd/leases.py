@@ -71,6 +71,13 @@ class Leases(LeasesBase):
         """
         return run_sync(self._time_to_live(lease, keys, timeout))
 
+    def list(self, *, timeout: Timeout = DEFAULT) -> list[int]:
+        """Return the ids of all leases of all clients, in ascending order.
+
+        One member answers from its own state, so a lease that was just granted at another member may be missing.
+        """
+        return run_sync(self._list(timeout))
+
     def revoke(self, lease: Lease | int, *, timeout: Timeout = DEFAULT) -> None:
         """Revoke a lease, which deletes its keys. No effect if it does not exist (any more)."""
         run_sync(self._revoke(lease, timeout))

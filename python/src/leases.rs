@@ -76,6 +76,16 @@ pub(crate) fn leases_time_to_live(
     })
 }
 
+/// Starts listing the leases; the answer has their ids.
+#[pyfunction]
+pub(crate) fn leases_list(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+    let op = "leases.list";
+    enter(py, op, || {
+        let list = |leases: Leases| async move { leases.list().await };
+        begin(client, Call::read(op, limit), list, |py, ids| ids.into_py_any(py))
+    })
+}
+
 /// Starts revoking a lease; the answer is None.
 #[pyfunction]
 pub(crate) fn leases_revoke(py: Python<'_>, client: &Client, limit: Option<i64>, lease: i64) -> PyResult<Operation> {

@@ -18,6 +18,7 @@
 //!   leases share
 //! - [`client`], [`kv`], [`watch`], [`lease`], [`leases`], [`lock`], [`election`], [`leadership`], [`candidacy`],
 //!   [`job`], [`registry`], [`discovery`], [`service_view`]: the capabilities
+//! - [`cluster`]: members, compaction and raw calls
 //! - [`values`]: keys and changes; [`descriptor`]: a service instance
 //! - [`config_source`]: where configurations are stored; [`document`]: their content; [`config_manager`]: the
 //!   configuration of a program
@@ -31,6 +32,7 @@ mod call;
 mod candidacy;
 mod client;
 mod closable;
+mod cluster;
 mod config_manager;
 mod config_source;
 mod descriptor;
@@ -70,6 +72,8 @@ mod _native {
     #[pymodule_export]
     use crate::client::{Client, client_close, client_connect};
     #[pymodule_export]
+    use crate::cluster::{client_raw_call, cluster_compact, cluster_members, cluster_revision, cluster_status};
+    #[pymodule_export]
     use crate::config_manager::{
         ConfigCandidate, ConfigGiven, ConfigManager, config_accept, config_changes, config_follow, config_problems,
         config_read, config_write,
@@ -103,7 +107,7 @@ mod _native {
     #[pymodule_export]
     use crate::lease::{Lease, lease_grant};
     #[pymodule_export]
-    use crate::leases::{leases_grant, leases_renew, leases_revoke, leases_time_to_live};
+    use crate::leases::{leases_grant, leases_list, leases_renew, leases_revoke, leases_time_to_live};
     #[pymodule_export]
     use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
     #[pymodule_export]

@@ -19,12 +19,14 @@ pub(crate) fn kv_watch(
     client: &Client,
     wanted: RangeArgument,
     start_revision: i64,
-    prev_kv: bool,
+    flags: (bool, bool, bool),
 ) -> PyResult<EventStream> {
     let op = "kv.watch";
     enter(py, op, || {
         let connection = client.connection(op)?;
-        let options = WatchOptions::new().start_revision(start_revision).prev_kv(prev_kv);
+        let (prev_kv, no_put, no_delete) = flags;
+        let options =
+            WatchOptions::new().start_revision(start_revision).prev_kv(prev_kv).no_put(no_put).no_delete(no_delete);
         let watch = connection.client.kv().watch_with(wanted.into_range(op)?, options)?;
         Ok(EventStream::new(&connection.runtime, op, until_closed!(watch), update))
     })

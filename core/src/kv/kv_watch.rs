@@ -77,6 +77,8 @@ pub enum WatchUpdate {
 pub struct WatchOptions {
     start_revision: i64,
     prev_kv: bool,
+    no_put: bool,
+    no_delete: bool,
 }
 
 impl WatchOptions {
@@ -102,13 +104,35 @@ impl WatchOptions {
         self.prev_kv = prev_kv;
         self
     }
+
+    /// Whether to leave out puts. Snapshots are complete nevertheless.
+    ///
+    /// The client filters, because it needs all events to resume the watch. A `coalesced` update is returned even if no
+    /// change is left in it: a change that was wanted may have been replaced by a newer one.
+    pub fn no_put(mut self, no_put: bool) -> Self {
+        self.no_put = no_put;
+        self
+    }
+
+    /// Whether to leave out deletes, as [`WatchOptions::no_put`] does with puts.
+    pub fn no_delete(mut self, no_delete: bool) -> Self {
+        self.no_delete = no_delete;
+        self
+    }
+
+    fn wants(&self, change: &watch::Change) -> bool {
+        match change {
+            watch::Change::Put { .. } => !self.no_put,
+            watch::Change::Delete { .. } => !self.no_delete,
+        }
+    }
 }
 
 /// A watch on keys. Dropping it ends the watch. It keeps its client alive.
 #[derive(Debug)]
 pub struct KvWatch {
     watch: watch::Watch,
-    prev_kv: bool,
+    options: WatchOptions,
     tasks: Tasks,
     _client: Client,
 }
@@ -125,24 +149,29 @@ impl KvWatch {
     /// # Cancel safety
     /// Safe: an update is removed only when it is returned.
     pub async fn next(&mut self) -> Result<WatchUpdate> {
-        tokio::select! {
-            biased;
-            () = self.tasks.closing() => Err(Error::closed("kv.watch")),
-            update = self.watch.try_next() => match update {
-                Ok(update) => Ok(self.public(update)),
-                Err(error) => Err(error.with_op("kv.watch")),
-            },
+        loop {
+            let update = tokio::select! {
+                biased;
+                () = self.tasks.closing() => return Err(Error::closed("kv.watch")),
+                update = self.watch.try_next() => update.map_err(|error| error.with_op("kv.watch"))?,
+            };
+            if let Some(update) = self.public(update) {
+                return Ok(update);
+            }
         }
     }
 
-    fn public(&self, update: watch::Update) -> WatchUpdate {
+    /// None if the filter leaves nothing of it.
+    fn public(&self, update: watch::Update) -> Option<WatchUpdate> {
         match update {
-            watch::Update::Events { revision, changes, coalesced, .. } => {
-                let changes = changes.into_iter().map(|change| Change::new(change, self.prev_kv)).collect();
-                WatchUpdate::Changes { revision, changes, coalesced }
+            watch::Update::Events { revision, mut changes, coalesced, .. } => {
+                changes.retain(|change| self.options.wants(change));
+                let changes: Vec<_> =
+                    changes.into_iter().map(|change| Change::new(change, self.options.prev_kv)).collect();
+                (coalesced || !changes.is_empty()).then_some(WatchUpdate::Changes { revision, changes, coalesced })
             }
-            watch::Update::Resync(watch::Snapshot { revision, kvs }) => WatchUpdate::Snapshot { revision, kvs },
-            watch::Update::Connected(connected) => WatchUpdate::Connected(connected),
+            watch::Update::Resync(watch::Snapshot { revision, kvs }) => Some(WatchUpdate::Snapshot { revision, kvs }),
+            watch::Update::Connected(connected) => Some(WatchUpdate::Connected(connected)),
         }
     }
 }
@@ -183,11 +212,11 @@ impl Kv {
         self.watch_with(range, WatchOptions::new())
     }
 
-    /// As [`Kv::watch`], but from a given revision on, or with the previous value of each change. The options apply for
-    /// the lifetime of the watch, also after a lost connection.
+    /// As [`Kv::watch`], but from a given revision on, with the previous value of each change, or with a filter. The
+    /// options apply for the lifetime of the watch, also after a lost connection.
     ///
     /// # Errors
-    /// Those of [`Kv::watch`]; InvalidArgument for a negative revision.
+    /// Those of [`Kv::watch`]; InvalidArgument for a negative revision, and for both filters together.
     ///
     /// # Examples
     /// ```no_run
@@ -205,14 +234,17 @@ impl Kv {
         const OP: &str = "kv.watch";
         let range = range.into();
         range.check(OP)?;
-        let WatchOptions { start_revision, prev_kv } = options;
+        let WatchOptions { start_revision, prev_kv, no_put, no_delete } = options;
+        if no_put && no_delete {
+            return Err(Error::invalid(OP, "no_put", "together with no_delete, it leaves no change"));
+        }
         if start_revision < 0 {
             return Err(Error::invalid(OP, "start_revision", "must not be negative"));
         }
         self.client.check_open(OP)?;
         let start = (start_revision > 0).then_some(start_revision);
         let watch = self.client.watches().watch_from(range, start, prev_kv);
-        Ok(KvWatch { watch, prev_kv, tasks: self.client.tasks().clone(), _client: self.client.clone() })
+        Ok(KvWatch { watch, options, tasks: self.client.tasks().clone(), _client: self.client.clone() })
     }
 }
 

@@ -9,7 +9,7 @@ use crate::kv_client::KvClient;
 use crate::lease::{Purpose, Ttl, revoke_once};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
-use crate::wire::LeaseTimeToLiveRequest;
+use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
 
 /// The pause between two attempts to renew a lease.
 const MIN_PAUSE: Duration = Duration::from_millis(20);
@@ -136,6 +136,25 @@ impl Leases {
             granted_ttl: seconds(answer.granted_ttl),
             keys: answer.keys,
         }))
+    }
+
+    /// The ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease that
+    /// was just granted at another member may be missing.
+    ///
+    /// 1 request, no proposal.
+    ///
+    /// # Errors
+    /// PermissionDenied if the user may not read the keys of the leases. DeadlineExceeded or Unavailable if etcd cannot
+    /// be reached. Closed if the client was closed.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn list(&self) -> Result<Vec<i64>> {
+        let kv_client = self.kv_client.clone().named("leases.list");
+        let answer = kv_client.ask(&LeaseLeasesRequest {}, &[], CallKind::Read).await?;
+        let mut ids: Vec<_> = answer.leases.iter().map(|lease| lease.id).collect();
+        ids.sort_unstable();
+        Ok(ids)
     }
 
     /// Revokes a lease, which deletes its keys. No error if the lease does not exist (any more).

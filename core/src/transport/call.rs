@@ -60,7 +60,7 @@ impl Transport {
 
     async fn answer<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Answer> {
         let message = call.framed(request)?;
-        call.read::<R>(self.run_with_token_renewal(call, R::METHOD, &message).await?)
+        call.read::<R>(self.run_with_token_renewal(call, request.method(), &message).await?)
     }
 
     async fn run_with_token_renewal(&self, call: &Call<'_>, method: Method, message: &Bytes) -> Result<BytesMut> {

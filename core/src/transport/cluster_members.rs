@@ -3,11 +3,13 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use bytes::BytesMut;
 use etcd_client::proto::PbMemberListResponse;
 use futures_util::future::select_ok;
 use http::HeaderValue;
 use prost::Message;
 use tokio::task::JoinSet;
+use tonic::Status;
 
 use super::handle::Transport;
 use super::health::HealthState;
@@ -58,12 +60,18 @@ impl Transport {
         let call = Call { op: "client.sync", key: &[], deadline, kind: CallKind::Read, sent: None };
         let list = self.call(call, &MemberListRequest { linearizable: true }).await?;
         let urls = list.members.iter().filter(|member| !member.is_learner).flat_map(|member| &member.client_ur_ls);
-        // The user chose the scheme. A member that advertises an http:// address must never cause credentials to be
-        // sent without TLS.
-        let tls = self.uses_tls();
-        let addresses =
-            urls.filter_map(|url| Address::parse(url, tls).ok()).filter(|address| address.is_tls() == tls).collect();
+        let addresses = self.usable(urls);
         Ok(Advertised { cluster_id: cluster_id(&list), addresses })
+    }
+
+    /// The addresses of the URLs that have the client's scheme. The user chose it: a member that advertises an http://
+    /// address must never cause credentials to be sent without TLS.
+    pub(super) fn usable<'a, C: FromIterator<Address>>(&self, urls: impl IntoIterator<Item = &'a String>) -> C {
+        let tls = self.uses_tls();
+        urls.into_iter()
+            .filter_map(|url| Address::parse(url, tls).ok())
+            .filter(|address| address.is_tls() == tls)
+            .collect()
     }
 
     /// The advertised addresses at which members of this cluster answer. Those already in use are not asked. A member
@@ -118,12 +126,23 @@ impl Transport {
 /// The id of the cluster whose member answers first at an address of the host; None without an answer.
 async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
     let question = MemberListRequest { linearizable: false };
-    let ask = |socket| {
-        let (connection, token, question) = (Connection::new(&target.at(socket)), token.as_ref(), &question);
-        Box::pin(async move { connection.ask(token, question, MemberListRequest::METHOD.max_answer).await })
-    };
-    let (answer, _) = select_ok(look_up(address).await.ok()?.into_iter().map(ask)).await.ok()?;
+    let answer = ask_host(address, target, token.as_ref(), &question).await.ok()?;
     PbMemberListResponse::decode(answer).ok().map(|list| cluster_id(&list))
+}
+
+/// Asks at all addresses of a host, on new connections, and returns the first answer.
+pub(super) async fn ask_host<R: Request>(
+    address: &Address,
+    target: &Target,
+    token: Option<&HeaderValue>,
+    question: &R,
+) -> Result<BytesMut, Status> {
+    let ask = |socket| {
+        let connection = Connection::new(&target.at(socket));
+        Box::pin(async move { connection.ask(token, question, R::METHOD.max_answer).await })
+    };
+    let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;
+    Ok(select_ok(sockets.into_iter().map(ask)).await?.0)
 }
 
 /// 0 if the answer does not name a cluster. That of etcd's gRPC proxy does not.

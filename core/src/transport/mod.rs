@@ -19,6 +19,7 @@
 //! - `idle_probe`: probes for a client that hears nothing from etcd
 //! - `host_names`: one endpoint for each address of a name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members, connecting
+//! - `member_status`: asks each member for its own status
 //!
 //! # Guarantees
 //! A request fails only at its deadline, with a definite error from the server, or, if it is a write, because its
@@ -45,6 +46,7 @@ pub(crate) mod http2;
 mod idle_probe;
 mod in_flight;
 mod keep_alive_stream;
+mod member_status;
 mod our_cluster;
 mod picker;
 mod probe;

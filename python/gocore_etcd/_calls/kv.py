@@ -125,9 +125,10 @@ class KvBase:
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
         return Call("kv.commit", lambda: _native.kv_txn(native, limit, plan, guards), read_txn)
 
-    def _watch(self, key: Key | Range, start_revision: int, prev_kv: bool) -> Events[WatchUpdate]:
+    def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, bool, bool]) -> Events[WatchUpdate]:
         op, native = "kv.watch", self._native
         wanted, start = as_range(op, key), revision_number(op, "start_revision", start_revision)
-        if not isinstance(prev_kv, bool):
-            raise TypeError(f"prev_kv must be bool, not {type(prev_kv).__name__}")
-        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, prev_kv), same)
+        for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
+            if not isinstance(flag, bool):
+                raise TypeError(f"{name} must be bool, not {type(flag).__name__}")
+        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), same)

@@ -41,6 +41,11 @@ class LeasesBase:
             raise TypeError(f"keys must be bool, not {type(keys).__name__}")
         return Call(op, lambda: _native.leases_time_to_live(native, limit, number, keys), _read_info)
 
+    def _list(self, timeout: Timeout) -> Call[list[int]]:
+        op, native = "leases.list", self._native
+        limit = request_limit(op, timeout)
+        return Call(op, lambda: _native.leases_list(native, limit), same)
+
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native
         limit, number = request_limit(op, timeout), _checked_id(op, lease)

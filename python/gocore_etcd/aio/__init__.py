@@ -14,6 +14,7 @@ watch a file descriptor (``add_reader``), like uvloop and asyncio's own loops on
 from . import config as config
 from .candidacy import Candidacy
 from .client import Client
+from .cluster import Cluster
 from .config_source import ConfigSource, FileSource
 from .discovery import ServiceView
 from .election import Leadership, Observation
@@ -30,6 +31,7 @@ from .watch import Watch
 __all__ = [
     "Candidacy",
     "Client",
+    "Cluster",
     "ConfigSource",
     "FileSource",
     "Kv",

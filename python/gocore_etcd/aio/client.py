@@ -14,6 +14,7 @@ from gocore_etcd._time import DEFAULT, Timeout
 
 from ._call import run_async
 from .candidacy import WithCandidacies
+from .cluster import WithCluster
 from .config_source import WithConfigSources
 from .discovery import WithDiscovery
 from .election import WithElections
@@ -46,6 +47,7 @@ class Client(
     WithRegistry,
     WithDiscovery,
     WithConfigSources,
+    WithCluster,
     _Coroutine,
 ):
     """A client of an etcd cluster for asyncio, as :class:`gocore_etcd.Client`. ``await`` or ``async with`` connects it.

@@ -121,7 +121,14 @@ class Kv(KvBase):
 
     @overload
     def watch(
-        self, key: Key | Range, handler: None = None, *, start_revision: int = 0, prev_kv: bool = False
+        self,
+        key: Key | Range,
+        handler: None = None,
+        *,
+        start_revision: int = 0,
+        prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Watch[WatchUpdate]: ...
     @overload
     def watch(
@@ -131,6 +138,8 @@ class Kv(KvBase):
         *,
         start_revision: int = 0,
         prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Subscription: ...
     def watch(
         self,
@@ -139,6 +148,8 @@ class Kv(KvBase):
         *,
         start_revision: int = 0,
         prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
     ) -> Watch[WatchUpdate] | Subscription:
         """Watch a key or a range, as :meth:`gocore_etcd.Kv.watch`. Not a coroutine; iterate with ``async for``.
 
@@ -156,7 +167,7 @@ class Kv(KvBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next update. The
         subscription ends with the loop.
         """
-        return deliver(self._watch(key, start_revision, prev_kv), handler)
+        return deliver(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
 
 
 class WithKv(ClientBase):

@@ -35,6 +35,10 @@ class Leases(LeasesBase):
         """Return how long a lease still lives, as :meth:`gocore_etcd.Leases.time_to_live`."""
         return await run_async(self._time_to_live(lease, keys, timeout))
 
+    async def list(self, *, timeout: Timeout = DEFAULT) -> list[int]:
+        """Return the ids of all leases, as :meth:`gocore_etcd.Leases.list`."""
+        return await run_async(self._list(timeout))
+
     async def revoke(self, lease: Lease | int, *, timeout: Timeout = DEFAULT) -> None:
         """Revoke a lease, which deletes its keys, as :meth:`gocore_etcd.Leases.revoke`."""
         await run_async(self._revoke(lease, timeout))

@@ -151,6 +151,11 @@ async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
 }
 
 #[tokio::test]
+async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
+    holds_in_cplusplus("cluster.cpp").await;
+}
+
+#[tokio::test]
 async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
     holds_in_cplusplus("lease.cpp").await;
 }

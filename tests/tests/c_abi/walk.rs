@@ -76,6 +76,10 @@ impl Walk {
         }
         let right = match (of.as_str(), name.as_str()) {
             ("const char *", "name") => "\"misuse\"".to_owned(),
+            ("const char *", "method") => "\"/etcdserverpb.KV/Range\"".to_owned(),
+            // A `RangeRequest` of 7 bytes.
+            ("const void *", "request") => r#""\n\5/walk""#.to_owned(),
+            ("int64_t", "revision") => "1".to_owned(),
             ("const char *", "json") => "\"{}\"".to_owned(),
             ("const char *", _) => "\"misuse/text\"".to_owned(),
             ("const char *const *", _) => {
@@ -204,7 +208,8 @@ impl Walk {
             } else if has_length {
                 cases.extend(Self::lengths(name, &variable, &format!("{variable}_len")));
                 // Bytes may contain NUL.
-                cases.push(case(Expected::Accepted, format!("{variable} = \"/a\\0b\"; {variable}_len = 4;")));
+                let bytes = if name == "request" { r"\n\2a\0" } else { r"/a\0b" };
+                cases.push(case(Expected::Accepted, format!("{variable} = \"{bytes}\"; {variable}_len = 4;")));
             } else if is_pointer && self.header.nullable(function, name) {
                 cases.push(case(Expected::Accepted, format!("{variable} = NULL;")));
             } else if is_pointer {

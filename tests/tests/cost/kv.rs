@@ -52,6 +52,16 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     let delete = async || kv.delete_with_prev("/nothing").await;
     costs(&server, "delete with the previous values", "DeleteRange", 1, delete).await;
     costs(&server, "delete", "DeleteRange", 1, async || kv.delete("/nothing").await).await;
+    let (cluster, leases) = (client.cluster(), client.leases());
+    costs(&server, "members", "MemberList", 0, async || cluster.members().await).await;
+    costs(&server, "revision", "Range", 0, async || cluster.revision().await).await;
+    costs(&server, "compact", "Compact", 1, async || cluster.compact(1).await).await;
+    costs(&server, "list of leases", "LeaseLeases", 0, async || leases.list().await).await;
+    costs(&server, "raw call", "Put", 1, async || client.raw_call("/etcdserverpb.KV/Put", b"\x0a\x01k").await).await;
+    let before = server.metrics().await;
+    cluster.status().await.expect("status");
+    let spent = &server.metrics().await - &before;
+    assert_eq!((spent.requests_of("MemberList"), spent.requests_of("Status"), spent.proposals()), (1, 1, 0));
     let txn = |txn: Txn| {
         let kv = kv.clone();
         async move || kv.commit(txn.clone()).await

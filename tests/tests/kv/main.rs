@@ -1,5 +1,6 @@
 //! The promises of keys and values, tested with a real etcd. Each file contains one group of promises.
 
+mod cluster;
 mod faults;
 mod keys;
 mod leases;

@@ -1,6 +1,7 @@
 //! Watches, which all other capabilities use, tested through `Kv::watch`: no event is lost or reported twice. The
 //! simulation (`tests/simulation/src/scenarios/watch.rs` and `member.rs`) has the many moments of the faults.
 
+mod filters;
 mod options;
 mod restored;
 mod silent;

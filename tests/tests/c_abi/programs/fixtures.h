@@ -134,6 +134,27 @@ static inline gocore_etcd_lease_info *a_lease_info(gocore_etcd_client *client)
     return info;
 }
 
+static inline gocore_etcd_lease_listing *a_lease_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_lease_listing *result;
+    EXPECT(OK, gocore_etcd_leases_list(client, 0, &result, &err));
+    return result;
+}
+
+static inline gocore_etcd_member_listing *a_member_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_member_listing *result;
+    EXPECT(OK, gocore_etcd_cluster_status(client, 0, &result, &err));
+    return result;
+}
+
+static inline gocore_etcd_raw_response *a_raw_response(gocore_etcd_client *client)
+{
+    gocore_etcd_raw_response *result;
+    EXPECT(OK, gocore_etcd_client_raw_call(client, "/etcdserverpb.Maintenance/Status", NULL, 0, 0, &result, &err));
+    return result;
+}
+
 static inline gocore_etcd_leadership *a_leadership(gocore_etcd_client *client)
 {
     gocore_etcd_leadership *leadership;

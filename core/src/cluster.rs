@@ -1,0 +1,134 @@
+//! The cluster itself: its members and their status, its revision, and compaction.
+
+mod member;
+
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+pub use self::member::{Member, MemberStatus};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::kv_client::KvClient;
+use crate::range::Range;
+use crate::transport::CallKind;
+use crate::wire::{CompactionRequest, MemberListRequest};
+
+/// Reads the members of the cluster, their status and the current revision, and compacts the history. For the rest of
+/// etcd's API, use [`Client::raw_call`].
+///
+/// A handle that is cheap to clone and keeps its client alive.
+///
+/// # Failure
+/// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. Then it
+/// fails with DeadlineExceeded or Unavailable. With authentication, some versions of etcd allow these calls only to root;
+/// others get PermissionDenied. After the client was closed, each call fails with Closed.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+/// let cluster = client.cluster();
+/// for status in cluster.status().await? {
+///     println!("{}: {} bytes, alarms {:?}", status.member.name, status.db_size, status.alarms);
+/// }
+/// cluster.compact(cluster.revision().await?).await
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct Cluster {
+    kv_client: KvClient,
+    client: Client,
+}
+
+impl Client {
+    /// Access to the members, the revision and compaction; see [`Cluster`].
+    pub fn cluster(&self) -> Cluster {
+        Cluster { kv_client: self.kv_client().clone(), client: self.clone() }
+    }
+}
+
+impl Cluster {
+    /// Sets the timeout of each call, instead of the client's request timeout.
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.kv_client = self.kv_client.within(Some(timeout));
+        self
+    }
+
+    /// The members, sorted by name. Needs a quorum.
+    ///
+    /// 1 request, no proposal.
+    ///
+    /// # Errors
+    /// See [`Cluster`].
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn members(&self) -> Result<Vec<Member>> {
+        members(&self.kv_client.clone().named("cluster.members"), true).await
+    }
+
+    /// The status of each member, sorted by name. Works without a quorum.
+    ///
+    /// The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
+    /// and token. A member that does not answer has an [`error`](MemberStatus::error); the call waits for it until the
+    /// timeout.
+    ///
+    /// 1 request, and 1 on a new connection for each of these addresses. No proposal.
+    ///
+    /// # Errors
+    /// Only if no member answers with the list of members; see [`Cluster`].
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn status(&self) -> Result<Vec<MemberStatus>> {
+        let deadline = self.kv_client.deadline();
+        let kv_client = self.kv_client.clone().named("cluster.status").until(deadline);
+        let members = members(&kv_client, false).await?;
+        let asked: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
+        let asking = async { Ok(Box::pin(kv_client.transport().member_status(&asked, deadline)).await) };
+        let answers = kv_client.pass(&AtomicBool::new(false), false, asking).await?;
+        Ok(members.into_iter().zip(answers).map(|(member, answer)| MemberStatus::new(member, answer)).collect())
+    }
+
+    /// The current revision of the store. It includes every write that was finished before.
+    ///
+    /// 1 request, no proposal.
+    ///
+    /// # Errors
+    /// PermissionDenied if the user may not read below the client's prefix. See also [`Cluster`].
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn revision(&self) -> Result<i64> {
+        let probe = Range::key(self.client.keyspace().probe()).count_only();
+        Ok(self.kv_client.clone().named("cluster.revision").list(probe).await?.revision)
+    }
+
+    /// Removes the history before `revision`, for all keys of all users. The current values stay. No error if that history
+    /// was removed already. etcd frees the space in the background.
+    ///
+    /// 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// InvalidArgument if `revision` is not above 0, or if the store has not reached it. See also [`Cluster`].
+    ///
+    /// # Cancel safety
+    /// The history may be removed or not.
+    pub async fn compact(&self, revision: i64) -> Result<()> {
+        const OP: &str = "cluster.compact";
+        if revision <= 0 {
+            return Err(Error::invalid(OP, "revision", "must be above 0"));
+        }
+        let kv_client = self.kv_client.clone().named(OP);
+        match kv_client.ask(&CompactionRequest { revision }, &[], CallKind::Repeatable).await {
+            Err(error) if error.kind() != ErrorKind::Compacted => Err(error),
+            _ => Ok(()),
+        }
+    }
+}
+
+async fn members(kv_client: &KvClient, linearizable: bool) -> Result<Vec<Member>> {
+    let list = kv_client.ask(&MemberListRequest { linearizable }, &[], CallKind::Read).await?;
+    let mut members: Vec<_> = list.members.into_iter().map(Member::new).collect();
+    members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+    Ok(members)
+}

@@ -1,0 +1,75 @@
+//! Asks each member for its own status. Other requests go to any member, so these have connections of their own.
+
+use std::collections::HashMap;
+use std::net::SocketAddr;
+
+use etcd_client::proto::PbStatusResponse;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use prost::Message;
+
+use super::cluster_members::ask_host;
+use super::error_class::root_message;
+use super::handle::Transport;
+use super::http2::connection::Connection;
+use crate::client_config::Address;
+use crate::time::Deadline;
+use crate::wire::{Request, StatusRequest};
+
+/// A faulty list of members must not cause any number of connections.
+const MAX_ADDRESSES: usize = 64;
+
+impl Transport {
+    /// The status of each of these members, given by id and advertised URLs, or why there is none at the deadline.
+    ///
+    /// The endpoints are asked too, because a member may advertise an address that cannot be reached from here. The id in
+    /// an answer decides whose status it is.
+    pub(crate) async fn member_status(
+        &self,
+        members: &[(u64, &[String])],
+        deadline: Deadline,
+    ) -> Vec<Result<PbStatusResponse, String>> {
+        let endpoints = self.endpoints();
+        let advertised: Vec<Vec<_>> = members.iter().map(|(_, urls)| self.usable(*urls)).collect();
+        let others = advertised.iter().flatten().filter(|address| endpoints.iter().all(|it| it.address() != *address));
+        let places = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket()));
+        let mut asking = FuturesUnordered::new();
+        for (address, socket) in places.chain(others.map(|address| (address, None))).take(MAX_ADDRESSES) {
+            asking.push(async move { (address, self.status_at(address, socket).await) });
+        }
+        let (mut answers, mut failures) = (HashMap::new(), HashMap::new());
+        while members.iter().any(|(id, _)| !answers.contains_key(id)) {
+            let Ok(Some((address, answer))) = deadline.limit(asking.next()).await else { break };
+            let why = match answer {
+                Ok(status) => {
+                    answers.insert(status.header.as_ref().map_or(0, |header| header.member_id), status);
+                    "another member answers there".to_owned()
+                }
+                Err(why) => why,
+            };
+            failures.insert(address, why);
+        }
+        let why_none = |addresses: &[Address]| {
+            let why = |address| format!("{address}: {}", failures.get(address).map_or("no answer", String::as_str));
+            let causes: Vec<_> = addresses.iter().map(why).collect();
+            if causes.is_empty() {
+                "it advertises no URL that this client can use".to_owned()
+            } else {
+                causes.join("; ")
+            }
+        };
+        let answer = |(id, addresses): (u64, &Vec<Address>)| answers.remove(&id).ok_or_else(|| why_none(addresses));
+        members.iter().map(|(id, _)| *id).zip(&advertised).map(answer).collect()
+    }
+
+    /// `socket`: that of an endpoint, which stands for one of the addresses of its host.
+    async fn status_at(&self, address: &Address, socket: Option<SocketAddr>) -> Result<PbStatusResponse, String> {
+        let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
+        let (token, question) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
+        let answer = match socket.map(|socket| Connection::new(&target.at(socket))) {
+            Some(connection) => connection.ask(token.as_ref(), question, StatusRequest::METHOD.max_answer).await,
+            None => ask_host(address, &target, token.as_ref(), question).await,
+        };
+        PbStatusResponse::decode(answer.map_err(|status| root_message(&status))?).map_err(|error| error.to_string())
+    }
+}

@@ -1,0 +1,270 @@
+//! Cluster
+//!
+//! The members of the cluster and their status, the current revision, and compaction. Each call is retried until its
+//! timeout.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+use gocore_etcd_core::{Cluster, Result};
+
+use crate::args::{handle, limit};
+use crate::callback::completion::begin;
+use crate::client::{ClientShared, gocore_etcd_client};
+use crate::entry_point::{OK, enter};
+use crate::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::kv::Request;
+use crate::kv_callbacks::ready;
+use crate::member_listing::gocore_etcd_member_listing;
+use crate::out::{Out, Plain};
+use crate::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+
+/// Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status than
+/// GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
+pub type gocore_etcd_cluster_members_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        listing: *mut gocore_etcd_member_listing,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK, `revision`
+/// is 0, and the callback owns `err` and must free it.
+pub type gocore_etcd_cluster_revision_callback = Option<
+    extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, revision: i64, err: *mut gocore_etcd_error),
+>;
+
+fn request<T, F: Future<Output = Result<T>> + Send>(
+    op: &'static str,
+    client: &ClientShared,
+    timeout_ms: i64,
+    ask: impl FnOnce(Cluster) -> F + Send + 'static,
+) -> Result<Request<T>> {
+    let mut cluster = client.client.cluster();
+    if let Some(timeout) = limit(op, timeout_ms)?.for_request() {
+        cluster = cluster.with_timeout(timeout);
+    }
+    Ok(Box::pin(async move { ask(cluster).await.map_err(|error| renamed(error, op)) }))
+}
+
+async fn members(cluster: Cluster) -> Result<gocore_etcd_member_listing> {
+    cluster.members().await.map(gocore_etcd_member_listing::of_members)
+}
+
+async fn status(cluster: Cluster) -> Result<gocore_etcd_member_listing> {
+    cluster.status().await.map(gocore_etcd_member_listing::of_status)
+}
+
+async fn current_revision(cluster: Cluster) -> Result<i64> {
+    cluster.revision().await
+}
+
+fn compact(op: &'static str, client: &ClientShared, revision: i64, timeout_ms: i64) -> Result<Request<()>> {
+    if revision <= 0 {
+        return Err(invalid(op, "revision", "must be above 0"));
+    }
+    request(op, client, timeout_ms, move |cluster| async move { cluster.compact(revision).await })
+}
+
+/// Lists the members, sorted by name and without their status. Needs a quorum.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+///
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+/// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_members(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    listing: *mut *mut gocore_etcd_member_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "cluster.members";
+    enter(op, err, || {
+        let out = Out::new(op, "listing", listing)?;
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, members)?;
+        out.give(client.wait(op, Limit::Never, work)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_cluster_members, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
+/// gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_members_async(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    callback: gocore_etcd_cluster_members_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("cluster.members_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, members)?;
+        ready(op, client, work)
+    })
+}
+
+/// Lists the members, sorted by name, each with its status. Works without a quorum.
+///
+/// The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
+/// and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error then
+/// says why.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
+/// addresses; no proposal.
+///
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+/// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_status(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    listing: *mut *mut gocore_etcd_member_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "cluster.status";
+    enter(op, err, || {
+        let out = Out::new(op, "listing", listing)?;
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, status)?;
+        out.give(client.wait(op, Limit::Never, work)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_cluster_status, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_status_async(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    callback: gocore_etcd_cluster_members_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("cluster.status_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, status)?;
+        ready(op, client, work)
+    })
+}
+
+/// Reads the current revision of the store. It includes every write that was finished before.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not read below the
+/// client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_revision(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "cluster.revision";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        if revision.is_null() {
+            return Err(invalid(op, "revision", "must not be NULL"));
+        }
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, current_revision)?;
+        out.put(client.wait(op, Limit::Never, work)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_cluster_revision, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
+/// gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_revision_async(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    callback: gocore_etcd_cluster_revision_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("cluster.revision_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = request(op, &client, timeout_ms, current_revision)?;
+        ready(op, client, work)
+    })
+}
+
+/// Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if that
+/// history was removed already.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or was
+/// not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+/// unavailable; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_compact(
+    client: *mut gocore_etcd_client,
+    revision: i64,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "cluster.compact";
+    enter(op, err, || {
+        let client = handle(op, "client", client)?;
+        let work = compact(op, &client, revision, timeout_ms)?;
+        client.wait(op, Limit::Never, work)?;
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_cluster_compact, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
+/// gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_cluster_compact_async(
+    client: *mut gocore_etcd_client,
+    revision: i64,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("cluster.compact_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = compact(op, &client, revision, timeout_ms)?;
+        ready(op, client, work)
+    })
+}

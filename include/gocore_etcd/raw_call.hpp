@@ -1,0 +1,85 @@
+// Any unary call of etcd's API, as protobuf bytes.
+#ifndef GOCORE_ETCD_RAW_CALL_HPP
+#define GOCORE_ETCD_RAW_CALL_HPP
+
+#include "subscription.hpp"
+
+#include <string>
+#include <string_view>
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+namespace detail {
+
+inline std::string copied_response(const gocore_etcd_raw_response *response)
+{
+    size_t len = 0;
+    const uint8_t *data = gocore_etcd_raw_response_data(response, &len);
+    return std::string(view(data, len));
+}
+
+} // namespace detail
+
+/// The functions of Client for raw calls.
+template <typename Client> class WithRawCalls {
+public:
+    /// Sends a unary call of etcd's API with the client's connections, TLS and token, and returns the response. Both
+    /// messages are protobuf bytes. `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". Once the call
+    /// may have been applied, it is never sent again. Empty on an error. raw_call_async does not block:
+    /// `handler(std::string, Error)` runs exactly once, unless it returns false.
+    std::string raw_call(const std::string &method, std::string_view request, Timeout timeout,
+                         Error &error) const noexcept
+    {
+        if (detail::text(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
+            return {};
+        return detail::contained(error, [&] {
+            gocore_etcd_raw_response *result = nullptr;
+            gocore_etcd_client_raw_call(client(), method.c_str(), request.data(), request.size(),
+                                        timeout.for_request(), &result, detail::Slot(error));
+            const detail::Handle<gocore_etcd_raw_response, gocore_etcd_raw_response_free> owned(result);
+            return detail::copied_response(owned.get());
+        }, true);
+    }
+    template <typename Handler>
+    bool raw_call_async(const std::string &method, std::string_view request, Timeout timeout, Handler &&handler,
+                        Error &error) const noexcept
+    {
+        if (detail::text(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
+            return {};
+        const auto start = [&](auto... callback) {
+            return gocore_etcd_client_raw_call_async(client(), method.c_str(), request.data(), request.size(),
+                                                     timeout.for_request(), callback..., detail::Slot(error));
+        };
+        return detail::copied_to<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
+                                 detail::copied_response, true>(std::forward<Handler>(handler), error, start);
+    }
+
+    // The same calls with default arguments.
+    std::string raw_call(const std::string &method, std::string_view request, Error &error) const noexcept
+    {
+        return raw_call(method, request, {}, error);
+    }
+
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    std::string raw_call(const std::string &method, std::string_view request, Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return raw_call(method, request, timeout, error); });
+    }
+    template <typename Handler>
+    void raw_call_async(const std::string &method, std::string_view request, Timeout timeout, Handler &&handler) const
+    {
+        detail::thrown([&](Error &error) {
+            return raw_call_async(method, request, timeout, std::forward<Handler>(handler), error);
+        });
+    }
+#endif
+
+private:
+    gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
+};
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_RAW_CALL_HPP

@@ -1,0 +1,99 @@
+//! The members of the cluster, its revision, compaction, and raw calls.
+
+use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::{Client as CoreClient, Cluster, Member, MemberStatus, Result};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use pyo3::types::PyBytes;
+
+use crate::call::{Call, enter};
+use crate::client::Client;
+use crate::operation::Operation;
+
+/// Starts a request. The limit applies to the request itself, because a status is returned also at the timeout.
+fn begin<T, F>(
+    py: Python<'_>,
+    client: &Client,
+    call: Call<'_>,
+    request: impl FnOnce(Cluster) -> F,
+) -> PyResult<Operation>
+where
+    T: for<'py> IntoPyObject<'py> + Send + 'static,
+    F: Future<Output = Result<T>> + Send + 'static,
+{
+    let request = |client: CoreClient| {
+        Box::pin(request(call.limit.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
+    };
+    enter(py, call.op, || {
+        client.begin(Call { limit: Limit::Never, ..call }, request, |py, answer| answer.into_py_any(py))
+    })
+}
+
+/// The fields of `gocore_etcd.Member`.
+fn member_fields(member: Member) -> (u64, String, Vec<String>, Vec<String>, bool) {
+    (member.id, member.name, member.client_urls, member.peer_urls, member.is_learner)
+}
+
+/// Starts listing the members; the answer has the fields of each.
+#[pyfunction]
+pub(crate) fn cluster_members(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+    begin(py, client, Call::read("cluster.members", limit), |cluster| async move {
+        Ok(cluster.members().await?.into_iter().map(member_fields).collect::<Vec<_>>())
+    })
+}
+
+/// Starts asking the members for their status; the answer has the fields of `gocore_etcd.MemberStatus` for each.
+#[pyfunction]
+pub(crate) fn cluster_status(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+    let fields = |it: MemberStatus| {
+        let member = member_fields(it.member);
+        (member, it.error, it.version, it.is_leader, it.leader, it.revision, it.db_size, it.db_size_in_use, it.alarms)
+    };
+    begin(py, client, Call::read("cluster.status", limit), |cluster| async move {
+        Ok(cluster.status().await?.into_iter().map(fields).collect::<Vec<_>>())
+    })
+}
+
+/// Starts reading the current revision.
+#[pyfunction]
+pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+    begin(py, client, Call::read("cluster.revision", limit), |cluster| async move { cluster.revision().await })
+}
+
+/// Starts a compaction.
+#[pyfunction]
+pub(crate) fn cluster_compact(
+    py: Python<'_>,
+    client: &Client,
+    limit: Option<i64>,
+    revision: i64,
+) -> PyResult<Operation> {
+    begin(py, client, Call::write("cluster.compact", limit), |cluster| async move { cluster.compact(revision).await })
+}
+
+/// Starts a raw call; the answer is the encoded response. The limit applies to the request itself, which knows whether it
+/// may have been applied when it times out.
+#[pyfunction]
+pub(crate) fn client_raw_call(
+    py: Python<'_>,
+    client: &Client,
+    limit: Option<i64>,
+    method: String,
+    request: &[u8],
+) -> PyResult<Operation> {
+    let (call, request) = (Call::write("client.raw_call", limit), request.to_vec());
+    let timeout = call.limit.for_request();
+    let send = |client: CoreClient| {
+        Box::pin(async move {
+            match timeout {
+                Some(timeout) => client.raw_call_within(&method, request, timeout).await,
+                None => client.raw_call(&method, request).await,
+            }
+        })
+    };
+    enter(py, call.op, || {
+        client.begin(Call { limit: Limit::Never, ..call }, send, |py, response| {
+            PyBytes::new(py, &response).into_py_any(py)
+        })
+    })
+}

@@ -1,0 +1,128 @@
+//! The members of the cluster, its revision, compaction, the list of leases, and raw calls.
+
+use std::time::Duration;
+
+use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Permission};
+use gocore_etcd_core::{ErrorKind, Range};
+use gocore_etcd_tests::story::{client, client_of_user};
+use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
+
+use crate::story::{SOON, alone, client_of, fails};
+
+const PUT: &str = "/etcdserverpb.KV/Put";
+
+/// A `PutRequest` with the value `v`.
+fn put_request(key: &str) -> Vec<u8> {
+    [&[0x0a, key.len() as u8], key.as_bytes(), b"\x12\x01v"].concat()
+}
+
+#[tokio::test]
+async fn each_member_reports_its_own_status_also_without_a_quorum() {
+    let mut cluster = Cluster::start(3).await;
+    // The other two are known only by the URLs that they advertise.
+    let client = client([cluster.endpoints().remove(0)]).await;
+    let members = client.cluster().members().await.expect("members");
+    assert_eq!(members.len(), 3);
+    assert!(members.iter().all(|member| member.client_urls.len() == 1 && !member.is_learner), "{members:?}");
+
+    let settled = async || {
+        let all = client.cluster().status().await.expect("status");
+        let leader = all.iter().find(|status| status.is_leader)?.member.id;
+        all.iter().all(|status| status.leader == leader).then_some(all)
+    };
+    for (status, member) in eventually(SOON, "all know one leader", settled).await.iter().zip(&members) {
+        assert_eq!((&status.member, &status.error, status.is_leader), (member, &None, status.leader == member.id));
+        assert!(status.version.starts_with("3.") && status.db_size >= status.db_size_in_use, "{status:?}");
+        assert!(status.db_size_in_use > 0 && status.revision > 0 && status.alarms.is_empty(), "{status:?}");
+    }
+
+    cluster.kill(1);
+    cluster.freeze(2);
+    let all = client.cluster().with_timeout(Duration::from_secs(3)).status().await.expect("status");
+    let failed: Vec<_> = all.iter().map(|status| (status.error.is_some(), status.version.is_empty())).collect();
+    assert_eq!(failed, [(false, false), (true, true), (true, true)], "{all:?}");
+    assert!(all[2].error.as_ref().is_some_and(|error| error.ends_with("no answer")), "{all:?}");
+}
+
+#[tokio::test]
+async fn a_status_has_the_alarms_of_its_member() {
+    let (server, client) = alone().await;
+    let id = client.cluster().members().await.expect("members")[0].id;
+    for (member, wanted) in [(id ^ 1, vec![]), (id, vec!["NOSPACE"])] {
+        let mut options = AlarmOptions::new();
+        options.with_member(member);
+        server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.expect("alarm");
+        assert_eq!(client.cluster().status().await.expect("status")[0].alarms, wanted);
+    }
+}
+
+#[tokio::test]
+async fn compacting_removes_the_history_and_can_be_repeated() {
+    let (_server, client) = alone().await;
+    let cluster = client.cluster();
+    let old = client.kv().put("/k", "old").await.expect("put");
+    let new = client.kv().put("/k", "new").await.expect("put");
+    assert_eq!(cluster.revision().await.expect("revision"), new);
+    for revision in [new, new, old] {
+        cluster.compact(revision).await.expect("compact");
+    }
+    fails(ErrorKind::Compacted, client.kv().list(Range::key("/k").at_revision(old)).await);
+    assert_eq!(client.kv().get("/k").await.expect("get").expect("it stays").value, b"new");
+    for revision in [0, -1, new + 1] {
+        let error = fails(ErrorKind::InvalidArgument, cluster.compact(revision).await);
+        assert!(format!("{error:?}").contains("revision"), "{error:?}");
+    }
+    client.close().await.expect("close");
+    fails(ErrorKind::Closed, cluster.status().await);
+}
+
+#[tokio::test]
+async fn the_leases_of_all_clients_are_listed() {
+    let (server, client) = alone().await;
+    let other = client_of(&server).await;
+    let mut granted = Vec::new();
+    for leases in [client.leases(), other.leases(), other.leases()] {
+        granted.push(leases.grant(Duration::from_secs(60)).await.expect("grant"));
+    }
+    client.leases().revoke(granted.pop().expect("three")).await.expect("revoke");
+    granted.sort_unstable();
+    assert_eq!(client.leases().list().await.expect("list"), granted);
+}
+
+#[tokio::test]
+async fn a_raw_call_has_the_token_of_the_user_and_the_errors_of_the_library() {
+    let server = Server::restricted().await;
+    let client = client_of_user(&server).await;
+    let key = client.key(["raw"]);
+    server.grant(Permission::read_write(key.as_str())).await;
+    client.raw_call(PUT, put_request(&key)).await.expect("put");
+    // A `RangeRequest` has its key in the same field.
+    let response = client.raw_call("etcdserverpb.KV/Range", &put_request(&key)[..2 + key.len()]).await.expect("get");
+    assert!(response.windows(key.len()).any(|part| part == key.as_bytes()), "{response:?}");
+    assert_eq!(client.kv().get(key).await.expect("get").expect("written").value, b"v");
+    fails(ErrorKind::PermissionDenied, client.raw_call(PUT, put_request("/forbidden")).await);
+    assert_eq!(client.cluster().status().await.expect("status")[0].error, None);
+
+    for method in ["", "Put", "/etcdserverpb.Watch/Watch", "/etcdserverpb.KV/Put\n"] {
+        let error = fails(ErrorKind::InvalidArgument, client.raw_call(method, []).await);
+        assert!(error.to_string().contains("method: "), "{error}");
+    }
+    let error = fails(ErrorKind::InvalidArgument, client.raw_call(PUT, [0xff]).await);
+    assert!(error.to_string().contains("request: "), "{error}");
+}
+
+#[tokio::test]
+async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
+    let (server, direct) = alone().await;
+    let proxy = Proxy::start(server.address());
+    let client = client([proxy.endpoint()]).await;
+    proxy.hold_answers();
+    let lose = async {
+        eventually(SOON, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
+        proxy.drop_connections();
+        proxy.pass();
+    };
+    let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), SOON), lose);
+    assert!(result.expect_err("no response").maybe_applied());
+    assert_eq!(direct.kv().get("/k").await.expect("get").expect("written").version, 1);
+}
