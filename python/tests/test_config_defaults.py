@@ -9,7 +9,7 @@ import pytest
 from pydantic_settings import BaseSettings
 
 from app_settings import Settings
-from gocore_etcd import FileSource, MalformedError, config
+from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, place):
@@ -132,3 +132,35 @@ def test_an_aliased_field_keeps_its_value(manager, place, monkeypatch):
     assert settings.read().model_dump() == {"queue": "jobs", "region": "us", "inner": {"size": 2}}
     place.write("{queue: 1.10, region: asia, inner: {size: 3}}")
     assert settings.read().model_dump() == {"queue": "1.10", "region": "asia", "inner": {"size": 3}}
+
+
+@dataclasses.dataclass
+class Host:
+    host: str
+
+
+@dataclasses.dataclass
+class Hosts:
+    hosts: list[Host]
+
+
+def test_items_of_a_changed_list_keep_the_values_without_a_field(manager, place):
+    place.write("hosts: [{host: a, ver: 1.10}, {host: b, ver: NO}]")
+    settings = manager(Hosts([]))
+    for names in ["ba", "nba", "nbc"]:
+        settings.update(lambda _, names=names: Hosts([Host(name) for name in names]))
+    expected = [{"host": "n"}, {"host": "b", "ver": "NO"}, {"host": "c", "ver": "1.10"}]
+    assert manager({"hosts": [{"ver": ""}]}).read() == {"hosts": expected}
+
+
+class Listed(BaseSettings, env_prefix="APP_"):
+    hosts: list[str] = pydantic.Field(default_factory=list)
+
+
+@pytest.mark.parametrize("environment", [False, True])
+def test_items_from_the_environment_are_not_stored_with_a_changed_list(manager, monkeypatch, environment):
+    monkeypatch.setenv("APP_HOSTS", '["hush"]')
+    settings = manager(Listed(), environment=environment)
+    with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
+        settings.update(lambda newest: newest.hosts.append("x"))
+    settings.update(lambda _: Listed(hosts=["x"]))

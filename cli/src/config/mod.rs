@@ -159,6 +159,10 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
     let open = |name: &str| client.config_source_with(name, options);
     match arguments.command {
+        // Elsewhere an empty name means `config`. Here it is more likely a shell variable that is not set.
+        Command::Delete { name, .. } | Command::Forget { name } if name.trim_matches('/').is_empty() => {
+            return Err(Failure::new(failure::USAGE, "name: must not be empty"));
+        }
         Command::List => list::run(client, output).await?,
         Command::Get { name, path } => get(&open(&name)?, &name, path, output).await?,
         Command::Set { name, path, value, text, recording } => {
@@ -259,7 +263,16 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
 }
 
 async fn import(source: &EtcdSource, name: &str, file: &str) -> Outcome<()> {
-    let revision = source.save(&file::read(file)?).await?;
+    let document = file::read(file)?;
+    let nested = match Editor(source).nested_key_replaced_by(&document).await {
+        // A user who may only write can still import.
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => None,
+        nested => nested?,
+    };
+    let revision = source.save(&document).await?;
+    if let Some(key) = nested {
+        say(&format!("warning: keys such as {key} were deleted, and may have belonged to a nested configuration"));
+    }
     say(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }

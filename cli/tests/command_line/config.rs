@@ -195,3 +195,22 @@ async fn delete_takes_a_nested_configuration_only_if_asked_to() {
     done(&run(&["delete", "apple"]).await);
     assert_eq!(run(&["delete", "apple"]).await.code, 66);
 }
+
+#[tokio::test]
+async fn what_a_slip_would_lose_is_refused_or_named() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    done(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
+    for slip in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]] {
+        assert_eq!(run(slip).await.code, 64, "{slip:?}");
+    }
+    done(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    fs::write(&file, "a: 1\na: 2\n").unwrap();
+    let import = run(&["import", "config", &file]).await;
+    assert!(
+        import.err.contains("line 2, column 1: this key occurs twice") && import.err.contains("eu/port"),
+        "{import:?}"
+    );
+}

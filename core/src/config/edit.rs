@@ -1,8 +1,10 @@
 //! What a program wants to change in its configuration, applied to whatever is stored by then.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::change::{Change, difference, set};
+use super::flatten::flat;
 use super::letter_case::fold;
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
@@ -28,6 +30,8 @@ pub(super) struct Wish {
     change: Change,
     /// Whether the program had no such entry before. Then a similar stored one is another entry.
     is_new: bool,
+    /// The list that the program had there, if it changes one.
+    items_before: Vec<Value>,
 }
 
 impl Wish {
@@ -41,11 +45,13 @@ impl Edit {
     /// The changes of the document that is stored now, in its spelling.
     ///
     /// # Errors
-    /// Conflict if one of the values was changed since the program received it.
+    /// Conflict if one of the values was changed since the program received it. InvalidArgument for a list with
+    /// items of a higher layer.
     pub fn changes(&self, stored: Option<&Map>) -> Result<Vec<Change>> {
+        self.check_items(&Map::new())?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole)) };
         let mut wanted = stored.clone();
-        for Wish { change: Change { path, value }, is_new } in &self.wishes {
+        for Wish { change: Change { path, value }, is_new, items_before } in &self.wishes {
             let (place, now) = locate(stored, path, *is_new);
             if let Some(known) = &self.known {
                 let is_same = !self.is_strict && now == value.as_ref();
@@ -54,9 +60,31 @@ impl Edit {
                     return Err(Error::new(ErrorKind::Conflict, "config.write").with_detail(why));
                 }
             }
-            set(&mut wanted, &place, value.as_ref());
+            let merged = match (value, now) {
+                (Some(Value::List(items)), Some(Value::List(now))) if value_at(&self.upper, path).is_none() => {
+                    Some(with_unknown_fields(items, items_before, now).into())
+                }
+                _ => None,
+            };
+            set(&mut wanted, &place, merged.as_ref().or(value.as_ref()));
         }
         Ok(difference(stored, &wanted))
+    }
+
+    /// Refuses a changed list that would store items which the program has from a higher layer, or from `unsaved`, the
+    /// defaults that must not be saved.
+    pub(super) fn check_items(&self, unsaved: &Map) -> Result<()> {
+        let copies = |Wish { change: Change { path, value }, items_before, .. }: &&Wish| {
+            let stored = self.known.as_deref().and_then(|known| find(known, path)).map(|(_, value)| value);
+            let is_foreign =
+                value_at(&self.upper, path).is_some() || (stored.is_none() && value_at(unsaved, path).is_some());
+            let (items, stored) = (value.as_ref().and_then(Value::as_list), stored.and_then(Value::as_list));
+            let is_copied = |item| items_before.contains(item) && !stored.unwrap_or_default().contains(item);
+            is_foreign && items.unwrap_or_default().iter().any(is_copied)
+        };
+        let Some(path) = self.wishes.iter().find(copies).map(|wish| wish.change.path.join(".")) else { return Ok(()) };
+        let why = "has items from an override, the environment, an overlay or a secret default, which are never stored";
+        Err(Error::invalid("config.write", "document", format_args!("the list {path:?} {why}")))
     }
 
     /// Returns a value that the program has removed, and has again in `result`, the merged configuration in its type:
@@ -70,6 +98,37 @@ impl Edit {
         let mut removed = removed.filter(|change| change.value.as_ref().is_none_or(Value::is_null));
         removed.find(|change| comes_back(&change.path, change.value.as_ref())).map(|change| change.path.join("."))
     }
+}
+
+/// The items of a changed list, with the stored values that the program has no field for. It has read `stored` as `before`.
+/// An item keeps them if it is unchanged, or was changed in its place in a list of the same length.
+fn with_unknown_fields(items: &[Value], before: &[Value], stored: &[Value]) -> Vec<Value> {
+    let paths = |map: &Map| flat(map).into_keys().map(|path| fold(&path)).collect::<BTreeSet<_>>();
+    let has_unknown = |pair: (&Value, &Value)| matches!(pair, (Value::Map(stored), Value::Map(read)) if !paths(stored).is_subset(&paths(read)));
+    if before.len() != stored.len() || !stored.iter().zip(before).any(has_unknown) {
+        return items.to_vec();
+    }
+    let mut unused: BTreeSet<usize> = (0..before.len()).collect();
+    let mut take = |at: usize, item: &Value| {
+        let found = unused.get(&at).into_iter().chain(&unused).copied().find(|at| before[*at] == *item)?;
+        unused.take(&found)
+    };
+    let origins: Vec<_> = items.iter().enumerate().map(|(at, item)| take(at, item)).collect();
+    let merged =
+        |(at, (item, origin)): (usize, (&Value, Option<usize>))| match (origin, item, before.get(at), stored.get(at)) {
+            (Some(origin), ..) => stored[origin].clone(),
+            (None, Value::Map(new), Some(Value::Map(old)), Some(Value::Map(stored)))
+                if items.len() == before.len() && unused.contains(&at) =>
+            {
+                let mut merged = stored.clone();
+                for Wish { change: Change { path, value }, is_new, .. } in wishes(old, new) {
+                    set(&mut merged, &locate(stored, &path, is_new).0, value.as_ref());
+                }
+                merged.into()
+            }
+            _ => item.clone(),
+        };
+    items.iter().zip(origins).enumerate().map(merged).collect()
 }
 
 /// The leaves that differ between two documents. A removed map is one change.
@@ -89,7 +148,7 @@ pub(super) fn blind_wishes(before: &Map, wanted: &Map, whole: &Map) -> Vec<Wish>
 fn add_wishes(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found: &mut Vec<Wish>) {
     for key in before.into_iter().flat_map(Map::keys).filter(|key| !wanted.contains_key(*key)) {
         let path = [&above[..], std::slice::from_ref(key)].concat();
-        found.push(Wish { change: Change { path, value: None }, is_new: false });
+        found.push(Wish { change: Change { path, value: None }, is_new: false, items_before: Vec::new() });
     }
     for (key, value) in wanted {
         let before = before.and_then(|before| before.get(key));
@@ -101,7 +160,8 @@ fn add_wishes(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found
             }
             value => {
                 let change = Change { path: above.clone(), value: Some(value.clone()) };
-                found.push(Wish { change, is_new: before.is_none() });
+                let items_before = before.and_then(Value::as_list).unwrap_or_default().to_vec();
+                found.push(Wish { change, is_new: before.is_none(), items_before });
             }
         }
         above.pop();

@@ -2,7 +2,8 @@
 //!
 //! Case does not matter, keys may contain dots, and an item of a list is `.0` or `[0]`.
 
-use super::letter_case::lower;
+use super::flatten::flat;
+use super::letter_case::{fold, lower};
 use super::value::Value;
 use super::written::{Written, WrittenMap};
 
@@ -73,6 +74,11 @@ fn wrapped(rest: &str, value: Written) -> Written {
     keys.fold(value, |value, key| Written::map([(key.to_owned(), value)].into()))
 }
 
+/// The path of a value that `old` has and `new` lacks.
+fn lost_value(old: &WrittenMap, new: &WrittenMap) -> Option<String> {
+    flat(&old.values()).into_keys().find(|path| new.find(path).is_none())
+}
+
 impl WrittenMap {
     /// The value at a path.
     pub fn find(&self, path: &str) -> Option<Written> {
@@ -98,6 +104,11 @@ impl WrittenMap {
             let (steps, rest) = follow(root, &whole);
             let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
             let Some(place) = walk(root, &steps) else { return Ok(None) };
+            if let (Written::Map(old), Written::Map(new), "") = (&*place, &value, rest)
+                && let Some(lost) = lost_value(old, new)
+            {
+                return Err(format!("{existing}.{lost} would be lost: unset it first, or set single values"));
+            }
             match place {
                 Written::Map(map)
                     if rest.is_empty() && !map.entries.is_empty() && !matches!(value, Written::Map(_)) =>
@@ -107,6 +118,11 @@ impl WrittenMap {
                 _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
                 Written::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();
+                    if let Some(key) =
+                        map.entries.keys().find(|key| fold(key) == fold(first) && lower(key) != lower(first))
+                    {
+                        return Err(format!("{key} exists, and programs read {first} as the same name: set {key}"));
+                    }
                     match map.entries.keys().any(|key| lower(key) == lower(first)) {
                         true => drop(map.entries.insert(rest[1..].to_owned(), value)),
                         false => drop(map.entries.insert(first.to_owned(), wrapped(&rest[1 + first.len()..], value))),

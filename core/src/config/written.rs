@@ -10,6 +10,8 @@ use super::change::Change;
 use super::letter_case::fold;
 use super::value::{Map, Value};
 
+const MAX_SEARCHED_ITEMS: usize = 1000;
+
 pub(crate) type Entries = BTreeMap<String, Written>;
 
 /// A value, and how its scalars were written.
@@ -98,6 +100,16 @@ impl Written {
             }
             (Self::Map(map), Self::Map(before)) => map.keep_texts_of(before),
             (Self::List(items), Self::List(before)) => {
+                // Maps may have moved. In a long list, searching for each would take too long.
+                if before.len() <= MAX_SEARCHED_ITEMS {
+                    let old: Vec<Value> = before.iter().map(Self::value).collect();
+                    for (at, item) in items.iter_mut().enumerate().filter(|(_, item)| matches!(item, Self::Map(_))) {
+                        let value = item.value();
+                        let moved_from =
+                            old.iter().position(|old| *old == value).filter(|_| old.get(at) != Some(&value));
+                        moved_from.inspect(|from| item.keep_texts_of(&before[*from]));
+                    }
+                }
                 // If items were inserted or removed, those after the first difference are matched from the end.
                 let start = match items.len() == before.len() {
                     true => items.len(),

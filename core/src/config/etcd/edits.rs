@@ -1,6 +1,6 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
 
-use super::leaves::{Leaves, Stored, malformed, path_of};
+use super::leaves::{Leaf, Leaves, Stored, malformed, path_of};
 use super::plan;
 use super::{EtcdSource, Recorded, read};
 use crate::config::document::Document;
@@ -53,6 +53,15 @@ impl Editor<'_> {
         self.0.roll_back(version, None).await
     }
 
+    /// Reads what is stored. Returns a key that saving `document` would delete, and that may belong to a nested
+    /// configuration.
+    pub async fn nested_key_replaced_by(&self, document: &Document) -> Result<Option<String>> {
+        let (stored, kept) = (read(&self.0.kv("config.load"), &self.0.prefix, 0).await?, document.flat());
+        let lost =
+            stored.leaves.iter().find(|(key, leaf)| may_be_nested(key, leaf) && !kept.contains_key(&path_of(key)));
+        Ok(lost.map(|(key, _)| printable(key)))
+    }
+
     /// What the last save has recorded.
     pub fn recorded(&self) -> Recorded {
         self.0.recorder.last()
@@ -102,9 +111,8 @@ impl Editor<'_> {
     pub async fn delete(&self, nested: Nested) -> Result<i64> {
         const OP: &str = "config.delete";
         let change = |stored: &Stored| {
-            // Only the name in its comment shows that a key with a slash is one of this configuration.
             let mut kept = (*stored.leaves).clone();
-            kept.retain(|key, leaf| nested != Nested::Delete && key.contains(&b'/') && leaf.name.is_none());
+            kept.retain(|key, leaf| nested != Nested::Delete && may_be_nested(key, leaf));
             if let Some(key) = kept.keys().next().filter(|_| nested == Nested::Refuse) {
                 let why = format!("keys such as {} may belong to a nested configuration", printable(key));
                 return Err(self.0.error(ErrorKind::InvalidArgument, OP, why));
@@ -147,6 +155,11 @@ impl Editor<'_> {
         leaves.extend(unreadable);
         Ok((leaves, result))
     }
+}
+
+/// Only the name in its comment shows that a key with a slash is one of this configuration.
+fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
+    key.contains(&b'/') && leaf.name.is_none()
 }
 
 /// Whether `path` leads into the value at `outer`.

@@ -1,5 +1,7 @@
 //! Converts the tree of nodes to a value: resolves aliases, merges maps and converts keys.
 
+use std::collections::BTreeSet;
+
 use super::YamlError;
 use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::resolve;
@@ -9,6 +11,8 @@ use crate::config::written::{Entries, Written};
 
 /// How many values aliases may add. yaml.v2 has a similar limit. Long texts count as several values.
 const MAX_ALIASED: usize = 400_000;
+/// How many maps with a repeated key are reported.
+const MAX_REPEATED_KEYS: usize = 10;
 
 /// What a text contains.
 pub(crate) struct Parsed {
@@ -28,7 +32,18 @@ pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
 /// As [`parse`], with the text of each scalar.
 pub(crate) fn read(text: &str) -> Result<Parsed, YamlError> {
     let mut tree = Tree::read(text, MAX_NODES)?;
-    Ok(Parsed { value: root(&tree)?, warnings: std::mem::take(&mut tree.warnings) })
+    let mut warnings = std::mem::take(&mut tree.warnings);
+    warnings.extend(tree.nodes().iter().filter_map(|node| repeated_key(&tree, node)).take(MAX_REPEATED_KEYS));
+    Ok(Parsed { value: root(&tree)?, warnings })
+}
+
+/// The warning about the first key that a map has twice.
+fn repeated_key(tree: &Tree<'_>, map: &Node) -> Option<YamlError> {
+    let Kind::Map(children) = &map.kind else { return None };
+    let (mut keys, mut seen) = (children.iter().step_by(2).filter_map(|key| tree.node(*key)), BTreeSet::new());
+    let repeated =
+        keys.find(|key| matches!(&key.kind, Kind::Scalar(Value::Text(name)) if !seen.insert(name.clone())))?;
+    Some(repeated.error("this key occurs twice in its map, and its first value is ignored"))
 }
 
 /// The value of a document.

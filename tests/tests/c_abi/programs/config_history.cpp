@@ -52,7 +52,18 @@ int main(int argc, char **argv)
     CHECK(thrown_by([&] { source.rollback(9); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     options.if_revision = first;
     CHECK(thrown_by([&] { source.rollback(1, options); }) == GOCORE_ETCD_STATUS_CONFLICT);
-    CHECK(source.rollback(1) > first && zip() == "01234");
+    {
+        Told<std::string> applied;
+        etcd::ConfigManagerSettings settings;
+        settings.source = &source;
+        settings.defaults = R"({"zip": ""})";
+        auto manager = etcd::ConfigManager::create(settings);
+        manager.start_watch();
+        const auto changes =
+            manager.on_change([&](std::string_view, std::string_view json) { applied.add(std::string(json)); });
+        CHECK(source.rollback(1) > first && zip() == "01234");
+        applied.until([](const std::string &json) { return json == R"({"zip":"01234"})"; });
+    }
 
     const auto previous = etcd::ConfigVersion::previous;
     CHECK(awaited<etcd::ConfigDocument>([&](auto done) { source.load_version_async(previous, {}, done); }).json ==

@@ -3,6 +3,7 @@
 //! A copy in the request of the save would halve the size limit. So a large one is put before, in parts. If the save then
 //! fails, the parts are deleted; if even that is impossible, the next recording save deletes them.
 
+use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex};
 
 use super::keys::HistoryKeys;
@@ -115,9 +116,17 @@ impl Recorder {
 }
 
 fn author(etcd_user: Option<&str>) -> (String, String) {
-    let login = || ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok());
+    let login = || ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).or_else(process_owner);
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::env::var("HOSTNAME"));
     (etcd_user.map(str::to_owned).or_else(login).unwrap_or_default(), host.unwrap_or_default().trim().to_owned())
+}
+
+/// The name of the process's user on Linux, where containers often have no variable with it.
+fn process_owner() -> Option<String> {
+    let uid = std::fs::metadata("/proc/self").ok()?.uid().to_string();
+    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let line = users.lines().find(|line| line.split(':').nth(2) == Some(uid.as_str()));
+    Some(line.and_then(|line| line.split(':').next()).unwrap_or(&uid).to_owned())
 }
 
 impl EtcdSource {
