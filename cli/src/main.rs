@@ -184,7 +184,7 @@ fn guarded(
     settings.log();
     block_on(async {
         let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;
-        let client = supervisor.limit(settings.connect(connect)).await?;
+        let client = supervisor.limit(Box::pin(settings.connect(connect))).await?;
         let result = work(&client, &mut supervisor).await;
         supervisor.finish().await;
         // After an error, such as a lock that was lost while etcd is away, there is probably nothing to release.

@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_member_listing_name(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| Some(&it.name))))
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.name)))
 }
 
 /// The URL number `n` that it advertises to clients, or NULL beyond the last.
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_member_listing_version(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| Some(&it.version))))
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.version)))
 }
 
 /// Whether it is the leader.
