@@ -269,6 +269,15 @@ static inline gocore_etcd_config_source *a_config_source(gocore_etcd_client *cli
     return source;
 }
 
+static inline gocore_etcd_config_history *a_config_history(gocore_etcd_client *client)
+{
+    gocore_etcd_config_source *source = a_config_source(client);
+    gocore_etcd_config_history *history;
+    EXPECT(OK, gocore_etcd_config_source_history(source, 0, &history, &err));
+    gocore_etcd_config_source_free(source);
+    return history;
+}
+
 static inline gocore_etcd_config_manager *a_config_manager(gocore_etcd_client *client)
 {
     gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
