@@ -5302,8 +5302,9 @@ typedef struct gocore_etcd_config_manager_settings {
        writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
        a number is refused, and a warning names other values of another kind. */
     int32_t strict;
-    /* Must be zero. */
-    int32_t reserved_3;
+    /* 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted last.
+       That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the read fails. */
+    int32_t start_with_last_accepted;
 } gocore_etcd_config_manager_settings;
 
 /* Every field of gocore_etcd_config_manager_settings at its default. */

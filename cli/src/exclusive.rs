@@ -119,7 +119,7 @@ impl LockArguments {
         let lock = supervisor.limit(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
         match supervisor.run(Program { command, variables: vec![token_variable(&lock)], log: None }, &lock).await? {
-            Verdict::Lost { .. } => Err(lock_lost(&name, &lock)),
+            Verdict::Lost { .. } => Err(lock_lost(client, &name, &lock)),
             verdict => Ok(verdict.exit_code()),
         }
     }
@@ -164,8 +164,8 @@ pub(crate) fn token_variable(lock: &Lock) -> (String, Option<String>) {
 }
 
 /// The failure of a command that was terminated because of its lock.
-pub(crate) fn lock_lost(name: &str, lock: &Lock) -> Failure {
-    Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(lock.loss_reason())))
+pub(crate) fn lock_lost(client: &Client, name: &str, lock: &Lock) -> Failure {
+    Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(client, lock.loss_reason())))
 }
 
 /// Whether etcd answers a read. A refusal is an answer too.
@@ -209,7 +209,7 @@ impl LeadArguments {
             let Verdict::Lost { is_stopping } = verdict else { return Ok(verdict.exit_code()) };
             let why = format!(
                 "the leadership of {name} was lost, so the command was ended: {}",
-                why(leadership.loss_reason())
+                why(client, leadership.loss_reason())
             );
             if is_stopping {
                 return Err(Failure::new(failure::LOST, why));
@@ -239,9 +239,11 @@ impl Held for Leadership {
     }
 }
 
-fn why(reason: Option<LossReason>) -> &'static str {
+fn why(client: &Client, reason: Option<LossReason>) -> &'static str {
+    let is_refused = client.status().last_error.is_some_and(|error| error.kind == ErrorKind::Unauthenticated);
     match reason {
         Some(LossReason::Deleted) => "its key was deleted, or the cluster was replaced",
+        _ if is_refused => "etcd did not confirm its renewals in time, and has refused the user's name or password",
         _ => "etcd did not confirm its renewals in time",
     }
 }

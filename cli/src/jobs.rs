@@ -74,7 +74,7 @@ impl OnceArguments {
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
         let verdict = supervisor.run(Program { command, variables, log: None }, &*run).await;
         let recorded = match &verdict {
-            Ok(Verdict::Lost { .. }) => return Err(lock_lost(&name, &run)),
+            Ok(Verdict::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
             Ok(Verdict::Exited(status)) if status.success() => run.finish().await,
             Ok(Verdict::Exited(status)) => run.fail(&format!("exit code {}", failure::code_of(*status))).await,
             Err(failure) => run.fail(&failure.why).await,

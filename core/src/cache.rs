@@ -230,6 +230,17 @@ impl CachedRange {
         handle.writer().confirm(at);
     }
 
+    /// What a manager has accepted last. None once etcd has answered, unless `after_an_answer` allows it.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn last_accepted(&self, after_an_answer: bool) -> Option<Cached> {
+        let handle = self.0.clone()?;
+        let read = tokio::task::spawn_blocking(move || fallback::last_accepted(&handle, after_an_answer)).await;
+        let read = read.unwrap_or_else(|error| Err(error.to_string()));
+        read.inspect_err(|why| tracing::warn!(why, "the last accepted configuration cannot be used")).ok()?
+    }
+
     /// What to start with if etcd does not answer.
     pub(crate) fn fallback(&self) -> CacheFallback {
         CacheFallback::new(self.0.clone())

@@ -141,14 +141,16 @@ impl Client {
     /// before that change, or within half of the shortest TTL after it. Then locks, leaderships and instances stay.
     ///
     /// # Errors
-    /// InvalidArgument if the client has no user; Closed.
+    /// Unauthenticated if the client has no user; Closed.
     pub fn set_password(&self, password: impl Into<String>) -> Result<()> {
         const OP: &str = "client.set_password";
         let password = Zeroizing::new(password.into());
         self.check_open(OP)?;
         match self.0.transport.set_password(password) {
             true => Ok(()),
-            false => Err(Error::invalid(OP, "password", "given to a client without a username")),
+            false => {
+                Err(Error::new(ErrorKind::Unauthenticated, OP).with_detail("the client was created without a username"))
+            }
         }
     }
 

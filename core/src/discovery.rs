@@ -23,6 +23,8 @@
 //! one such read. The first watch of a client opens a stream that the others share. After that each change is a
 //! message, and no requests are sent. Reading a view costs no request.
 
+use std::sync::Arc;
+
 use tracing::Instrument;
 
 use crate::client::Client;
@@ -32,7 +34,9 @@ use crate::key_value::KeyValue;
 use crate::keyspace;
 use crate::monitoring::operation_span;
 use crate::range::Range;
+use crate::time::BootTime;
 
+mod cached_instances;
 mod candidates;
 mod instance_tracker;
 mod last_instances;
@@ -45,6 +49,8 @@ mod service_watch;
 mod turns;
 mod view_state;
 
+use self::cached_instances::CachedInstances;
+use self::listed_instance::ListedInstance;
 pub use self::pick::PickOptions;
 pub use self::service_call::ServiceCall;
 pub use self::service_event::{ServiceEvent, ServiceEventKind};
@@ -133,10 +139,13 @@ impl Client {
                 }
             }
         };
-        found.revision =
-            self.kv_client().clone().named(DISCOVER).for_each_page(entries(self, name), take).await?.revision;
+        let (cache, requested_at) = (CachedInstances::new(self, name), BootTime::now());
+        let read = self.kv_client().clone().named(DISCOVER).for_each_page(entries(self, name), take).await;
+        found.revision = read.inspect_err(|error| cache.refused(error))?.revision;
         // Sorting is cheap: the entries were read in the order of their keys, so they are almost sorted by id.
         found.instances.sort_by(|a, b| a.id.cmp(&b.id));
+        let listed = |instance: &Descriptor| Arc::new(ListedInstance::new(instance.clone()));
+        cache.keep(found.revision, requested_at, || found.instances.iter().map(listed).collect());
         Ok(found)
     }
 

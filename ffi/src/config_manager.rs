@@ -75,8 +75,9 @@ pub struct gocore_etcd_config_manager_settings {
     /// writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
     /// a number is refused, and a warning names other values of another kind.
     pub strict: i32,
-    /// Must be zero.
-    pub reserved_3: i32,
+    /// 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted last.
+    /// That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the read fails.
+    pub start_with_last_accepted: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.

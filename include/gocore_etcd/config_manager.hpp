@@ -43,6 +43,9 @@ struct ConfigManagerSettings {
     /// Whether the defaults count as a type. Then a value of another kind than its default, such as "80a" for 80, is
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
     bool strict = false;
+    /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one in
+    /// etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
+    bool start_with_last_accepted = false;
 };
 
 namespace detail {
@@ -75,6 +78,7 @@ public:
         plain_.environment = settings.environment ? 1 : 0;
         plain_.save_defaults = settings.save_defaults ? 0 : -1;
         plain_.strict = settings.strict ? 1 : 0;
+        plain_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
     }
     PlainSettings(const PlainSettings &) = delete;
     PlainSettings &operator=(const PlainSettings &) = delete;

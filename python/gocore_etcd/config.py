@@ -77,6 +77,9 @@ class Manager(ManagerBase[T]):
         strict: whether a dict of defaults counts as a type. Then a value of another kind than its default, such as
             ``port: 80a``, is refused instead of logged, and :meth:`write` and :meth:`update` keep stored values that
             the defaults have no field for.
+        start_with_last_accepted: whether the program starts with the settings that it has accepted last, if the first
+            read refuses those in etcd. That needs a client with a ``cache_dir``. A warning, :attr:`last_error` and
+            :meth:`age` say that they are old.
         validate: called with new settings. It refuses them by raising an exception, whose text is the reason. It must
             return quickly.
 

@@ -63,6 +63,7 @@ pub(crate) struct SetupArgument<'py> {
     environment_prefix: Option<String>,
     is_typed: bool,
     strict: bool,
+    start_with_last_accepted: bool,
     /// None if the defaults are not saved.
     saved_defaults: Option<Bound<'py, Document>>,
     variants: Vec<(Vec<String>, String, Vec<String>)>,
@@ -81,6 +82,7 @@ impl SetupArgument<'_> {
             environment_prefix: self.environment_prefix,
             is_typed: self.is_typed,
             strict: self.strict,
+            start_with_last_accepted: self.start_with_last_accepted,
             saved_defaults: match self.saved_defaults {
                 Some(defaults) => SavedDefaults::Only(defaults.get().0.clone()),
                 None => SavedDefaults::None,
@@ -201,17 +203,21 @@ impl ConfigCandidate {
     }
 
     /// Refuses the configuration; the one in force stays. Returns the exception for the caller of `config_read` or
-    /// `config_write`.
+    /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
     fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
         let op = "config.refuse";
-        let error = enter(py, op, || {
+        let (next, offer) = enter(py, op, || {
             let offer = self.0.get(op)?;
-            let error = offer.take(op)?.refuse(why);
-            if offer.watched {
+            let next = offer.take(op)?.fall_back(why);
+            if let (Err(error), true) = (&next, offer.watched) {
                 offer.shared.tell(error.clone());
             }
-            Ok(error)
+            Ok((next, offer))
         })?;
+        let error = match next {
+            Ok(candidate) => return Self::object(py, candidate, Arc::clone(&offer.shared), offer.watched),
+            Err(error) => error,
+        };
         exception(py, &error)
     }
 }

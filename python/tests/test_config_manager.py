@@ -11,6 +11,7 @@ import pytest
 from app_settings import Level, Server, Settings, events_of
 from driving import each_api
 from gocore_etcd import (
+    Client,
     Document,
     EtcdError,
     FileSource,
@@ -211,3 +212,21 @@ def test_a_manager_is_usable_after_ctrl_c_at_any_moment(manager, place, interrup
     # The handler may still get the previous change first.
     while change()[1].ratio != 1:
         pass
+
+
+def test_a_restarted_program_may_start_with_the_last_accepted_settings(endpoint, prefix, tmp_path):
+    def read(**options):
+        with Client(endpoint, prefix=prefix, cache_dir=tmp_path) as client:
+            source = client.config_source("app")
+            settings = config.Manager("app", {"port": 80}, source=source, validate=lambda it: it["port"] > 0, **options)
+            return settings.read(), settings.last_error
+
+    with Client(endpoint, prefix=prefix) as operator:
+        operator.config_source("app").save({"port": 81})
+        assert read() == ({"port": 81}, None)
+        operator.config_source("app").save({"port": 0})
+    with pytest.raises(EtcdError, match="refused"):
+        read()
+    settings, error = read(start_with_last_accepted=True)
+    assert settings == {"port": 81}
+    assert "the last accepted one applies" in str(error)

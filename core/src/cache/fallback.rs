@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Handle, Newest};
+use super::{Handle, Newest, Writer};
 use crate::error;
 use crate::key_value::Snapshot;
 use crate::mutex::locked;
@@ -120,13 +120,44 @@ impl CacheFallback {
 /// The newest answer that this client has had, or else the content of the file. Blocks on disk I/O.
 fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     // The file is read first, because an answer may arrive meanwhile.
-    let in_file = handle.writer().file.read();
+    let in_file = newest_file(handle);
     let newest = locked(&handle.range.newest).clone();
     match newest {
-        Newest::Nothing => Ok(in_file?.map(|(snapshot, age)| Cached { snapshot, age })),
+        Newest::Nothing => in_file,
         Newest::Answer { state, current_at, .. } => {
             Ok(Some(Cached { snapshot: state.snapshot(), age: current_at.elapsed() }))
         }
         Newest::Withheld => Ok(None),
     }
+}
+
+/// A manager starts with an answer that it has never seen if that is newer than what it has accepted. If it refuses that
+/// one, it asks for [`last_accepted`].
+fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
+    let own = read(handle.writer());
+    let unseen = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();
+    match (own, unseen) {
+        (Ok(Some(own)), Some(unseen)) if own.age <= unseen.age => Ok(Some(own)),
+        (_, Some(unseen)) => Ok(Some(unseen)),
+        (own, None) => own,
+    }
+}
+
+/// What a manager has accepted last. None once etcd has answered, unless `after_an_answer` allows it. Blocks on disk I/O.
+pub(super) fn last_accepted(handle: &Handle, after_an_answer: bool) -> Result<Option<Cached>, String> {
+    let is_allowed = match *locked(&handle.range.newest) {
+        Newest::Nothing => handle.directory.is_lazy,
+        Newest::Answer { .. } => after_an_answer,
+        Newest::Withheld => false,
+    };
+    let writer = &handle.range.accepted;
+    match writer.content() {
+        _ if !is_allowed => Ok(None),
+        Some((snapshot, age)) => Ok(Some(Cached { snapshot, age })),
+        None => read(writer),
+    }
+}
+
+fn read(writer: &Writer) -> Result<Option<Cached>, String> {
+    Ok(writer.file.read()?.map(|(snapshot, age)| Cached { snapshot, age }))
 }

@@ -84,6 +84,12 @@ impl Writer {
         locked(&self.progress).is_running
     }
 
+    /// What this client has written or is about to, and how long ago that was known to be the newest.
+    pub(super) fn content(&self) -> Option<(Snapshot, Duration)> {
+        let Content { state, current_at, .. } = locked(&self.progress).content.clone()?;
+        Some((state.snapshot(), current_at.elapsed()))
+    }
+
     pub(super) fn keep(self: &Arc<Self>, stamp: Stamp, state: State) {
         let mut progress = locked(&self.progress);
         if progress.content.as_ref().is_none_or(|content| stamp.supersedes(&content.stamp)) {

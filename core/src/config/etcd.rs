@@ -235,6 +235,15 @@ impl Source for EtcdSource {
     fn approve(&self, revision: i64) {
         self.known.approve(revision);
     }
+
+    fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
+        async move {
+            let Cached { snapshot, age } = self.known.cache.last_accepted(after_an_answer).await?;
+            let stored = Stored::read(&self.prefix, snapshot.revision, &snapshot.kvs);
+            Some(stored.document("config.load", &self.prefix).ok()?.unwrap_or_default().with_age(Some(age)))
+        }
+        .boxed()
+    }
 }
 
 /// Reads all values as of `revision`; 0 means the current one.

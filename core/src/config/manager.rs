@@ -7,7 +7,7 @@
 //!   their defaults
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from them
 //! - `setup`, `shared_state`: the settings, and all that the following files share
-//! - `storage`: loads the sources, and saves
+//! - `storage`: loads the sources, and saves; `last_accepted`: what a restarted program has accepted before
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `changes`, `sources_watch`: changes of the configuration in force, and of the sources
 //! - `engine`: the manager for all languages
@@ -19,6 +19,7 @@ mod engine;
 mod enums;
 mod environment;
 mod kinds;
+mod last_accepted;
 mod layers;
 mod merge;
 mod problems;
@@ -158,6 +159,15 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// other `T` is a type already, and this has no effect.
     pub fn strict(self, strict: bool) -> Self {
         self.set_up(|setup| setup.strict = strict)
+    }
+
+    /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the one in etcd.
+    /// Default: false, so that it fails to start.
+    ///
+    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and only concerns the first read. A
+    /// warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that the configuration is old.
+    pub fn start_with_last_accepted(self, enabled: bool) -> Self {
+        self.set_up(|setup| setup.start_with_last_accepted = enabled)
     }
 
     /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is

@@ -95,6 +95,14 @@ pub trait Source: Send + Sync {
         let _ = revision;
     }
 
+    /// The document that was approved last, also before a restart, with its age. None once the store has answered, unless
+    /// `after_an_answer` allows it.
+    #[doc(hidden)]
+    fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
+        let _ = after_an_answer;
+        async { None }.boxed()
+    }
+
     /// Watches the document. Dropping the watch ends it.
     ///
     /// # Errors

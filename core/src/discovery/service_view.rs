@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::cached_instances::CachedInstances;
+use super::cached_instances::CachedInstances;
 use super::entries;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
@@ -19,8 +19,6 @@ use crate::keyspace;
 use crate::time::{self, BootTime};
 use crate::view::{self, Reader, Seen, Writer};
 use crate::watch::Update;
-
-mod cached_instances;
 
 const OP: &str = "discovery.view";
 
@@ -153,8 +151,8 @@ impl ServiceView {
     /// the list comes from [`cache_dir`](crate::ClientConfig::cache_dir), it counts from when that was last known to be
     /// the newest.
     ///
-    /// If etcd stops answering without closing the connection, that is noticed with a delay, see
-    /// [`ClientConfig::keep_alive`](crate::ClientConfig::keep_alive).
+    /// If etcd stops answering without closing the connection, that is noticed within 6 s, or 25 s behind its gRPC proxy.
+    /// The age then counts from the last sign of life.
     pub fn age(&self) -> Duration {
         self.0.reader.age()
     }

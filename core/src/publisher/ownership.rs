@@ -172,6 +172,9 @@ impl Ownership {
 
     fn saw_key(&mut self, key: Option<KeyValue>) -> Found {
         let Some(kv) = key else {
+            if mistake!("deleted-instance-not-written-again") {
+                return Found::Ours(self.seen);
+            }
             self.basis = Basis::Absent;
             return Found::Outdated;
         };
@@ -181,11 +184,8 @@ impl Ownership {
         self.seen = kv.mod_revision;
         self.basis = Basis::At(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
-        if kv.value == *self.value && self.leases.back() == Some(&kv.lease) {
-            Found::Ours(kv.mod_revision)
-        } else {
-            Found::Outdated
-        }
+        let is_newest = kv.value == *self.value || mistake!("overwritten-instance-not-written-again");
+        if is_newest && self.leases.back() == Some(&kv.lease) { Found::Ours(kv.mod_revision) } else { Found::Outdated }
     }
 }
 

@@ -63,7 +63,10 @@ impl Transport {
         match self.call_once(call, &request).await {
             Ok(answer) => Ok(Granted::Token(answer.token)),
             Err(error) if error_class::is_not_enabled(&error.to_string()) => Ok(Granted::NotEnabled),
-            Err(error) => Err(error),
+            Err(error) => {
+                self.monitor().failed(&error);
+                Err(error)
+            }
         }
     }
 

@@ -46,6 +46,8 @@ const MAX_REFUSAL_PAUSE: Duration = Duration::from_secs(30);
 pub(super) struct Tokens {
     current: ArcSwap<Token>,
     credentials: Option<std::sync::Mutex<Credentials>>,
+    /// The password that etcd has accepted last. A new one may be given to the client before etcd has it.
+    accepted: std::sync::Mutex<Option<Zeroizing<String>>>,
     /// The last refusal. Locked while a renewal is in flight.
     refusal: Arc<Mutex<Option<Refusal>>>,
 }
@@ -77,6 +79,7 @@ impl Tokens {
         Arc::new(Self {
             current: ArcSwap::from_pointee(Token { version: TokenVersion(0), header: None }),
             credentials: credentials.map(anchored).map(std::sync::Mutex::new),
+            accepted: std::sync::Mutex::default(),
             refusal: Arc::default(),
         })
     }
@@ -128,10 +131,17 @@ impl Tokens {
                     return Err(error.clone().with_op(op));
                 }
                 let (reply, renewed_by_task) = oneshot::channel();
-                let (tokens, granting) = (Arc::clone(self), authenticate(Login { name, password: password.clone() }));
-                // The receiver no longer exists if all callers have stopped waiting.
+                let login = |password: &Zeroizing<String>| Login { name: name.clone(), password: password.clone() };
+                let accepted = locked(&self.accepted).clone().filter(|accepted| *accepted != password);
+                let with_accepted = accepted.map(|accepted| authenticate(login(&accepted)));
+                let (tokens, granting) = (Arc::clone(self), authenticate(login(&password)));
                 let renewal = async move {
-                    reply.send(tokens.finish_renewal(op, granting.await, password, refusal)).unwrap_or_default()
+                    let granted = match (granting.await, with_accepted) {
+                        (Err(error), Some(again)) if error.kind() == ErrorKind::Unauthenticated => again.await,
+                        (granted, _) => granted.inspect(|_| *locked(&tokens.accepted) = Some(password.clone())),
+                    };
+                    // The receiver no longer exists if all callers have stopped waiting.
+                    reply.send(tokens.finish_renewal(op, granted, password, refusal)).unwrap_or_default();
                 };
                 // The cleanup tasks of a closing client need a token too. Other renewals should end with the client.
                 let closing = tasks.is_closing();

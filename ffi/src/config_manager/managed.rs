@@ -241,7 +241,7 @@ impl Managed {
         // The validator may have forked. The child cannot continue.
         self.born.check(op)?;
         if let Err(why) = checked {
-            return Err(candidate.refuse(why));
+            return self.decide(op, limit, candidate.fall_back(why)?);
         }
         let document = candidate.document().clone();
         self.background.wait(op, limit, candidate.accept(document, merged))
@@ -289,11 +289,14 @@ impl Managed {
         self.decide_async(candidate).await
     }
 
-    async fn decide_async(self: &Arc<Self>, candidate: Candidate<Json>) -> Result<()> {
-        let merged = Json::from(json(candidate.document()));
-        if let Err(why) = self.check_async(merged.clone()).await {
-            return Err(candidate.refuse(why));
-        }
+    async fn decide_async(self: &Arc<Self>, mut candidate: Candidate<Json>) -> Result<()> {
+        let merged = loop {
+            let merged = Json::from(json(candidate.document()));
+            match self.check_async(merged.clone()).await {
+                Ok(()) => break merged,
+                Err(why) => candidate = candidate.fall_back(why)?,
+            }
+        };
         let document = candidate.document().clone();
         candidate.accept(document, merged).await
     }

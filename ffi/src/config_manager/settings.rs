@@ -30,7 +30,6 @@ pub(super) fn read(
     };
     must_be_zero(op, "settings.reserved", given.reserved)?;
     must_be_zero(op, "settings.reserved_2", given.reserved_2)?;
-    must_be_zero(op, "settings.reserved_3", given.reserved_3)?;
     let as_source = |source: &Arc<SourceShared>| Arc::from(source.source()) as Arc<dyn Source>;
     let setup = Setup {
         name: text("settings.name", given.name)?.to_owned(),
@@ -44,6 +43,7 @@ pub(super) fn read(
             .map(str::to_owned),
         is_typed: false,
         strict: flag(op, "settings.strict", given.strict)?,
+        start_with_last_accepted: flag(op, "settings.start_with_last_accepted", given.start_with_last_accepted)?,
         saved_defaults: match given.save_defaults {
             0 => SavedDefaults::All,
             -1 => SavedDefaults::None,

@@ -67,6 +67,7 @@ class _Setup:
     environment_prefix: str | None
     is_typed: bool
     strict: bool
+    start_with_last_accepted: bool
     saved_defaults: Document | None
     """None if the defaults are not saved."""
     variants: list[Variant]
@@ -97,6 +98,7 @@ class ManagerBase(Generic[T]):
         environment_prefix: str | None = None,
         save_defaults: bool = True,
         strict: bool = False,
+        start_with_last_accepted: bool = False,
         validate: Callable[[T], object] | None = None,
     ) -> None:
         if validate is not None and (not callable(validate) or is_async(validate)):
@@ -119,6 +121,7 @@ class ManagerBase(Generic[T]):
             environment_prefix=environment_prefix and text(_OP, "environment_prefix", environment_prefix),
             is_typed=self._form.is_typed,
             strict=strict,
+            start_with_last_accepted=start_with_last_accepted,
             saved_defaults=Document(public(defaults)) if save_defaults else None,
             variants=variants(defaults),
         )
@@ -296,11 +299,14 @@ class ManagerBase(Generic[T]):
             return
         # Outside the `except` block. Otherwise the new exception would refer to the first one, whose text may contain
         # values.
+        refusal = candidate.refuse(why)
         try:
-            raise candidate.refuse(why) from cause
+            if not isinstance(refusal, _native.ConfigCandidate):
+                raise refusal from cause
+            yield from self._deciding(refusal, left)
         finally:
-            # Its traceback refers to this frame, see `_call.result`.
-            del cause
+            # Their tracebacks refer to this frame, see `_call.result`.
+            del cause, refusal
 
     def _judge(self, document: Document, like: T | None) -> InForce[T]:
         settings = self._form.settings(document, like)

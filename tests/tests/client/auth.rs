@@ -101,3 +101,14 @@ async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_o
     assert!(kept.iter().all(|lock| lock.is_held()));
     assert!(!log.text().contains(NEW));
 }
+
+#[tokio::test]
+async fn the_old_password_is_used_until_etcd_accepts_the_new_one() {
+    let mut server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let client = client_of_user(&server).await;
+    client.set_password("not yet").expect("it has a user");
+    // etcd forgets its simple tokens.
+    server.kill();
+    server.restart().await;
+    client.kv().get(client.key(["k"])).await.expect("with the old password");
+}

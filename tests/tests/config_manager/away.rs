@@ -199,3 +199,55 @@ async fn a_late_answer_is_what_the_next_start_begins_with() {
     proxy.black_hole();
     assert_eq!(port(&starting(&proxy.endpoint(), cache.path()).await).await, Some(81));
 }
+
+#[tokio::test]
+async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_says_so() {
+    let server = Server::plain().await;
+    let (cache, near) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    let restarted = async || {
+        Client::connect(ClientConfig::new([server.endpoint()]).cache_dir(cache.path())).await.expect("connect")
+    };
+    let client = restarted().await;
+    in_etcd(&client).write(settings("b", 81)).await.expect("write");
+    client.close().await.expect("close");
+    for file in files(cache.path()) {
+        File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
+    }
+    near.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
+
+    let client = restarted().await;
+    assert_eq!(in_etcd(&client).read().await.expect_err("without the option").kind(), ErrorKind::Malformed);
+    let manager = in_etcd(&client).start_with_last_accepted(true);
+    manager.start_watch().await.expect("watch");
+    assert_eq!(manager.get().as_ref(), &settings("b", 81));
+    let error = manager.last_error().expect("it says so").to_string();
+    assert!(error.contains("the last accepted one applies") && manager.age() >= Some(DAY), "{error}");
+    assert!(manager.read().await.is_err(), "only the first read falls back");
+
+    near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    eventually(SOON, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
+    assert_eq!((manager.get().server.port, manager.last_error().is_none()), (82, true));
+}
+
+#[tokio::test]
+async fn a_manager_that_reads_once_starts_with_the_late_answer_of_its_last_run() {
+    let server = Server::plain().await;
+    let (cache, near) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    let client = starting(&server.endpoint(), cache.path()).await;
+    in_etcd(&client).write(settings("a", 81)).await.expect("write");
+    client.close().await.expect("close");
+    near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+
+    let contents = || files(cache.path()).iter().filter_map(|file| fs::read(file).ok()).collect::<Vec<_>>();
+    let before = contents();
+    server.freeze();
+    let client = starting(&server.endpoint(), cache.path()).await;
+    assert_eq!(in_etcd(&client).read().await.expect("read").server.port, 81);
+    server.thaw();
+    eventually(SOON, "the answer is written", async || (contents() != before).then_some(())).await;
+    client.close().await.expect("close");
+
+    server.freeze();
+    let client = starting(&server.endpoint(), cache.path()).await;
+    assert_eq!(in_etcd(&client).read().await.expect("read").server.port, 82);
+}

@@ -89,3 +89,16 @@ async fn a_guarded_put_that_is_not_answered_ends_with_the_ownership_and_says_tha
     }
     server.thaw();
 }
+
+#[tokio::test]
+async fn many_new_locks_fail_together_and_not_one_group_after_the_other() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let ours = impatient(&proxy, REQUEST).await;
+    let _session = ours.lock("first", TTL).await.expect("lock");
+    proxy.cut();
+    // In groups of 32, this would take twenty request timeouts.
+    let keys: Vec<_> = (0..640).map(|number| format!("order/{number}")).collect();
+    let locks = timeout(10 * REQUEST, join_all(keys.iter().map(|key| ours.lock(key, TTL)))).await.expect("in time");
+    assert!(locks.iter().all(Result::is_err));
+}

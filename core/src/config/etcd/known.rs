@@ -48,8 +48,11 @@ impl Known {
         if self.cache.is_used() {
             self.cache.answered(stamp, &self.state(stored));
         }
-        if !self.is_managed || stored.leaves.is_empty() {
+        if !self.is_managed {
             self.keep(stored, stamp);
+        } else if stored.leaves.is_empty() {
+            // A running manager keeps the values of a deleted base, so it never accepts this answer.
+            self.cache.unmanaged().keep(stamp, self.state(stored));
         }
     }
 

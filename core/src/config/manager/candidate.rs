@@ -2,9 +2,11 @@
 
 use std::error::Error as StdError;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::kinds::without_field;
-use super::layers::Generation;
+use super::last_accepted::LastAccepted;
+use super::layers::{Generation, Layers};
 use super::merge::with_known_names;
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::source_state::SourceState;
@@ -28,6 +30,10 @@ pub struct Candidate<V> {
     revisions: Vec<i64>,
     /// What must be stored when the candidate is accepted.
     edit: Option<Edit>,
+    /// What to offer if it is refused.
+    fallback: Option<LastAccepted>,
+    /// If it is such a fallback: why the newest configuration was refused, and how old this one is.
+    replaces: Option<(Error, Duration)>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Candidate<V> {
@@ -37,15 +43,24 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// Conflict if the edit does not fit the known document of the base. That of [`Candidate::refuse`] for a value that
     /// does not fit its default.
     pub(super) fn merge(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
-        let candidate = Self::unchecked(shared, edit)?;
-        match shared.settings().mismatches(&candidate.document.written()).refusal() {
-            Some(why) => Err(candidate.refuse(why)),
-            None => Ok(candidate),
+        let candidate = Self::unchecked(shared, &mut shared.layers(), edit)?;
+        candidate.checked()
+    }
+
+    /// As [`Candidate::merge`] without an edit, for [`Candidate::fall_back`].
+    pub(super) fn read(shared: &Arc<SharedState<V>>, fallback: Option<LastAccepted>) -> Result<Self> {
+        let candidate = Self::unchecked(shared, &mut shared.layers(), None)?;
+        Self { fallback, ..candidate }.checked()
+    }
+
+    fn checked(self) -> Result<Self> {
+        match self.shared.settings().mismatches(&self.document.written()).refusal() {
+            Some(why) => self.fall_back(why),
+            None => Ok(self),
         }
     }
 
-    fn unchecked(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
-        let mut layers = shared.layers();
+    fn unchecked(shared: &Arc<SharedState<V>>, layers: &mut Layers, edit: Option<Edit>) -> Result<Self> {
         let mut base = layers.base();
         if let Some(edit) = &edit {
             let stored = layers.sources()[0].document().map(|document| document.values());
@@ -55,11 +70,13 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         Ok(Self {
             shared: Arc::clone(shared),
             generation: layers.next_generation(),
-            document: Document::from_written(shared.merged(&layers, &base)),
-            without_defaults: shared.merged_without_untagged(&layers, &base),
+            document: Document::from_written(shared.merged(layers, &base)),
+            without_defaults: shared.merged_without_untagged(layers, &base),
             revisions: layers.sources().iter().map(SourceState::revision).collect(),
             base,
             edit,
+            fallback: None,
+            replaces: None,
         })
     }
 
@@ -83,7 +100,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     ///
     /// [`Engine::write`]: super::engine::Engine::write
     pub async fn accept(self, document: Document, value: V) -> Result<()> {
-        let Self { shared, mut generation, document: merged, base, mut revisions, edit, .. } = self;
+        let Self { shared, mut generation, document: merged, base, mut revisions, edit, replaces, .. } = self;
         let saving = match &edit {
             Some(edit) => {
                 if let Some(path) = edit.comes_back(document.nested()) {
@@ -106,8 +123,32 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         warn(&shared, &merged, &document);
         shared.put_in_force(InForce { generation, document, merged, base, value });
         drop(saving);
+        if let Some((error, age)) = replaces {
+            tracing::warn!(%error, ?age, "starting with the last accepted configuration");
+            if shared.in_force().generation == generation {
+                shared.layers().fell_back(error, age);
+            }
+            return Ok(());
+        }
         shared.settings().sources.iter().zip(revisions).for_each(|(source, revision)| source.approve(revision));
         Ok(())
+    }
+
+    /// [Refuses](Candidate::refuse) the configuration, and returns the one that the program has accepted before its restart,
+    /// which the caller must decide on too.
+    ///
+    /// # Errors
+    /// That of the refusal if there is none, or if it may not be used.
+    pub fn fall_back(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
+        let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
+        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.written(), self.generation.epoch);
+        let error = self.refuse(why);
+        let next = shared.layers().with_documents(&documents, |layers| Self::unchecked(&shared, layers, None))?;
+        if next.document.written() == refused || next.generation.epoch != epoch || shared.in_force().base.is_some() {
+            return Err(error);
+        }
+        let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();
+        Self { replaces: Some((error, age)), ..next }.checked()
     }
 
     /// Refuses the configuration. The one in force stays, and the log reports the reason. So does
@@ -117,6 +158,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// [`Engine::last_error`]: super::engine::Engine::last_error
     /// [`Engine::write`]: super::engine::Engine::write
     pub fn refuse(self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Error {
+        if let Some((error, _)) = self.replaces {
+            tracing::warn!(why = %why.into(), "the last accepted configuration is refused too");
+            return error;
+        }
         let (op, kind) = match self.edit {
             Some(_) => (WRITE, ErrorKind::InvalidArgument),
             None => (READ, ErrorKind::Malformed),

@@ -81,7 +81,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     pub async fn read(&self) -> Result<Candidate<V>> {
         self.0.load_environment()?;
         self.0.load_all(MissingBase::SaveDefaults).await.map_err(|error| error.with_op(READ))?;
-        Candidate::merge(&self.0, None)
+        Candidate::read(&self.0, self.0.last_accepted().await)
     }
 
     /// As [`Engine::read`], before a watch begins. If the base cannot be reached, tries again until it can, or returns a

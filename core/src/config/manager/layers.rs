@@ -11,6 +11,7 @@ use crate::config::document::Document;
 use crate::config::source::ConfigChange;
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
+use crate::time::BootTime;
 use crate::watch::Staleness;
 
 /// Tells which of two configurations is newer.
@@ -31,6 +32,8 @@ pub(super) struct Layers {
     sources: Vec<SourceState>,
     environment: Environment,
     problems: Problems,
+    /// While the last accepted configuration from before a restart is in force: when it was read, and how old it was then.
+    last_accepted: Option<(BootTime, Duration)>,
     /// What was logged about the configuration in force.
     warnings: Vec<String>,
 }
@@ -118,12 +121,36 @@ impl Layers {
     }
 
     pub(super) fn refused(&mut self, error: Error) {
+        let error =
+            if self.last_accepted.is_some() { error.with_addition("the last accepted one applies") } else { error };
         self.problems.add(Problem::Refusal, error);
+    }
+
+    /// Records that the last accepted configuration is in force, because of this refusal.
+    pub(super) fn fell_back(&mut self, refusal: Error, age: Duration) {
+        self.last_accepted = Some((BootTime::now(), age));
+        self.refused(refusal);
+    }
+
+    /// Calls `look` with these documents in place of the known ones.
+    pub(super) fn with_documents<T>(&mut self, documents: &[Option<Document>], look: impl FnOnce(&mut Self) -> T) -> T {
+        let state = |(known, document): (&SourceState, &Option<Document>)| {
+            let known = || known.document().map(|written| Document::from_written((**written).clone()));
+            let mut state = SourceState::default();
+            state.loaded(0, document.clone().or_else(known));
+            state
+        };
+        let replaced = self.sources.iter().zip(documents).map(state).collect();
+        let known = std::mem::replace(&mut self.sources, replaced);
+        let seen = look(self);
+        self.sources = known;
+        seen
     }
 
     /// Records that the document that was refused last does not matter any more.
     pub(super) fn forget_refusal(&mut self) {
         self.problems.remove(Problem::Refusal);
+        self.last_accepted = None;
     }
 
     pub(super) fn last_problem(&self) -> Option<Error> {
@@ -150,7 +177,8 @@ impl Layers {
     pub(super) fn age(&self) -> Option<Duration> {
         let base = self.sources.first().and_then(SourceState::age)?;
         let overlays = self.sources.iter().skip(1).filter_map(SourceState::age);
-        overlays.chain(self.problems.ages()).max().into_iter().chain([base]).max()
+        let last_accepted = self.last_accepted.map(|(read_at, age)| read_at.elapsed() + age);
+        overlays.chain(self.problems.ages()).chain(last_accepted).max().into_iter().chain([base]).max()
     }
 
     pub(super) fn base(&self) -> Arc<WrittenMap> {

@@ -42,6 +42,8 @@ pub struct Setup {
     /// Whether the defaults count as a type, for a caller without one: values of another kind are refused, and writing
     /// does not remove stored values that they have no field for.
     pub strict: bool,
+    /// Whether the first read falls back to the last accepted configuration if the one in etcd is refused.
+    pub start_with_last_accepted: bool,
 }
 
 /// What a manager saves if nothing is stored in its base.
@@ -68,6 +70,7 @@ pub(super) struct Settings {
     pub(super) overrides: Document,
     pub(super) is_typed: bool,
     pub(super) strict: bool,
+    pub(super) start_with_last_accepted: bool,
     pub(super) untagged: Vec<Vec<String>>,
     /// What the names of environment variables start with. None if they are not used.
     pub(super) environment: Option<String>,
@@ -100,6 +103,7 @@ impl Settings {
             overrides: setup.overrides,
             is_typed: setup.is_typed,
             strict: setup.strict && !setup.is_typed,
+            start_with_last_accepted: setup.start_with_last_accepted,
             untagged: setup.untagged,
             environment: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })

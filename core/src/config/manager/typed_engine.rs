@@ -91,18 +91,19 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 
     /// Puts a valid candidate in force and calls the handlers, or refuses it.
-    async fn decide(&self, candidate: Candidate<Arc<T>>) -> Result<()> {
-        let (written, settings) = (candidate.document().written(), self.engine.settings());
-        let typing = Typing {
-            defaults: settings.defaults.nested(),
-            untagged: &settings.untagged,
-            without_defaults: candidate.without_defaults(),
-        };
-        let read = typed_value::read::<T>(&written, &typing).map_err(Refusal::from);
-        let checked = read.and_then(|value| self.validate(&value).map(|()| value));
-        let value = match checked {
-            Ok(value) => value,
-            Err(why) => return Err(candidate.refuse(why)),
+    async fn decide(&self, mut candidate: Candidate<Arc<T>>) -> Result<()> {
+        let value = loop {
+            let (written, settings) = (candidate.document().written(), self.engine.settings());
+            let typing = Typing {
+                defaults: settings.defaults.nested(),
+                untagged: &settings.untagged,
+                without_defaults: candidate.without_defaults(),
+            };
+            let read = typed_value::read::<T>(&written, &typing).map_err(Refusal::from);
+            match read.and_then(|value| self.validate(&value).map(|()| value)) {
+                Ok(value) => break value,
+                Err(why) => candidate = candidate.fall_back(why)?,
+            }
         };
         candidate.accept(Document::from_serialize(&value)?, Arc::new(value)).await?;
         self.call_handlers();

@@ -19,14 +19,9 @@ impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose answer was lost has put it.
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<Entered> {
         let tasks = self.contenders.tasks.clone();
-        // The time limits below begin with the turn.
-        let _turn = request.deadline.limit(tasks.entering().turn()).await.map_err(|_| {
-            let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
-            error.with_detail("etcd answers slowly, and many others of this client come first")
-        })?;
         let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
+        let (_slot, deadline) = kv_client.slot(tasks.entering()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let deadline = kv_client.deadline();
         let mut attempt = kv_client.clone().until(deadline.min(Deadline::after(WRITE_TIMEOUT)));
         let mut lost_answers = 0;
         loop {

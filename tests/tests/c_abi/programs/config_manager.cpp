@@ -109,6 +109,22 @@ static void followed(etcd::Client &client)
     CHECK(manager.get() == R"({"host":"a","port":80})");
 }
 
+static void started_with_the_last_accepted(char **argv)
+{
+    const Directory directory;
+    for (const char *stored : {R"({"port": 81})", R"({"port": 1})"}) {
+        const auto client = etcd::Client::connect(config_of(argv), settings_of(directory).path);
+        const auto source = client.config_source("last-accepted");
+        source.save(stored);
+        auto settings = settings_of(directory);
+        settings.source = &source;
+        settings.start_with_last_accepted = true;
+        const auto manager = etcd::ConfigManager::create(settings);
+        manager.read();
+        CHECK(manager.get() == R"({"host":"a","port":81})");
+    }
+}
+
 static void updated()
 {
     const Directory directory;
@@ -230,6 +246,7 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     read_and_written();
+    started_with_the_last_accepted(argv);
     updated();
     an_update_fails_with_its_function();
     without_blocking();

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::listed_instance::ListedInstance;
 use crate::cache::{CacheFallback, CachedRange, Stamp, State};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
-use crate::discovery::listed_instance::ListedInstance;
 use crate::error::Error;
 use crate::key_value::{KeyValue, Snapshot};
 use crate::keyspace::Keyspace;

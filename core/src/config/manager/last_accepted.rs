@@ -1,0 +1,24 @@
+//! What a program starts with if it refuses the newest configuration: the one that it has accepted before its restart.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use super::shared_state::SharedState;
+use crate::config::document::Document;
+
+/// The last accepted document of each source. None for a source whose newest document applies.
+pub(super) type LastAccepted = Arc<[Option<Document>]>;
+
+impl<V: Clone> SharedState<V> {
+    /// None if a configuration is in force already, or no source has a last accepted document.
+    pub(super) async fn last_accepted(&self) -> Option<LastAccepted> {
+        if self.in_force().base.is_some() {
+            return None;
+        }
+        let settings = self.settings();
+        let documents = settings.sources.iter().map(|source| source.last_accepted(settings.start_with_last_accepted));
+        let documents = join_all(documents).await;
+        documents.iter().any(Option::is_some).then(|| documents.into())
+    }
+}
