@@ -66,7 +66,7 @@ class ServiceCall:
             return
         if error is None:
             call.report(succeeded=True)
-        elif any(map(is_failure, causes(error, earlier))) or self._breaks_rule(error):
+        elif any(map(is_failure, causes(error, earlier))) or any(map(self._breaks_rule, members(error))):
             call.report(succeeded=False)
 
     def _breaks_rule(self, error: BaseException) -> bool:
@@ -97,14 +97,28 @@ def as_function(rule: FailureRule) -> Callable[[Exception], object]:
     return lambda error: isinstance(error, classes)
 
 
+def members(error: BaseException) -> Iterator[BaseException]:
+    """Yield the exception or, for a group such as that of ``asyncio.TaskGroup``, each exception in it."""
+    if isinstance(error, BaseExceptionGroup):
+        for each in error.exceptions:
+            yield from members(each)
+    else:
+        yield error
+
+
 def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:
-    """Yield the exception and those that have led to it, but none from before the call, and none of etcd."""
+    """Yield the exception, its causes and the members of groups, but none from before the call, and none of etcd."""
     seen: set[int] = set()
-    following: BaseException | None = error
-    while not (following is None or following is earlier or isinstance(following, EtcdError) or id(following) in seen):
-        yield following
-        seen.add(id(following))
-        following = following.__cause__ or (None if following.__suppress_context__ else following.__context__)
+    pending: list[BaseException | None] = [error]
+    while pending:
+        each = pending.pop()
+        if each is None or each is earlier or isinstance(each, EtcdError) or id(each) in seen:
+            continue
+        yield each
+        seen.add(id(each))
+        pending.append(each.__cause__ or (None if each.__suppress_context__ else each.__context__))
+        if isinstance(each, BaseExceptionGroup):
+            pending.extend(each.exceptions)
 
 
 def is_failure(error: BaseException) -> bool:

@@ -99,6 +99,7 @@ def test_preferred_instances_are_picked_until_they_are_avoided(view, three):
         (lambda error: error.args == (503,), ConnectionResetError(), True),
         (lambda error: error.status == 503, ValueError(503), False),
         (LookupError, KeyError(), True),
+        (LookupError, ExceptionGroup("tasks", [KeyError()]), True),
         ((LookupError, OSError), ValueError(), False),
     ],
 )
@@ -125,6 +126,8 @@ def wrapped(error, cause):
         (socket.gaierror(-2, "unknown name"), True),
         (ssl.SSLEOFError(), True),
         (wrapped(RuntimeError("a library's own"), ConnectionResetError()), True),
+        (ExceptionGroup("tasks", [KeyError(), ExceptionGroup("inner", [ConnectionRefusedError()])]), True),
+        (ExceptionGroup("tasks", [KeyError()]), False),
         (FileNotFoundError(), False),
         (asyncio.CancelledError(), False),
         (UnavailableError("etcd is away"), False),

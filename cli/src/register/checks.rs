@@ -1,7 +1,6 @@
 //! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what their
 //! results mean.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use gocore_etcd_core::{Error, ErrorKind, HealthCheck};
 use http::Uri;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
+use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
@@ -32,8 +32,8 @@ pub(super) struct Checks {
     #[arg(long, value_name = "URL", value_parser = url)]
     check: Option<Uri>,
     /// Register only while this shell command exits with 0
-    #[arg(long, value_name = "COMMAND")]
-    check_command: Option<OsString>,
+    #[arg(long, value_name = "COMMAND", value_parser = script)]
+    check_command: Option<String>,
     /// The time between two checks
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5s")]
     check_interval: Duration,
@@ -54,6 +54,11 @@ fn url(text: &str) -> Result<Uri, String> {
         (Some("http" | "https"), Some(_), _) | (Some("tcp"), Some(_), Some(_)) => Ok(uri),
         _ => Err("only http://host:port/path, https://host:port/path and tcp://host:port can be checked".to_owned()),
     }
+}
+
+/// An empty command would always pass.
+fn script(text: &str) -> Result<String, &'static str> {
+    if text.trim().is_empty() { Err("must not be empty") } else { Ok(text.to_owned()) }
 }
 
 impl Checks {
@@ -96,7 +101,9 @@ async fn check_url(uri: &Uri, tls: Option<&Tls>) -> Result<(), String> {
     if status.is_success() { Ok(()) } else { Err(format!("answered {status}")) }
 }
 
-async fn check_command(script: &OsString) -> Result<(), String> {
+async fn check_command(script: &str) -> Result<(), String> {
+    // If the parent has set SIGCHLD to be ignored, the exit status is lost until there is a handler.
+    drop(signal(SignalKind::child()));
     let mut command = Command::new("/bin/sh");
     command.arg("-c").arg(script).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0);
     let mut child = command.spawn().map_err(|error| format!("could not be started: {error}"))?;

@@ -136,3 +136,10 @@ async fn an_https_check_verifies_the_server() {
     let _trusting = start(&pki.ca.cert_file);
     until_registered(&shell, 1).await;
 }
+
+#[tokio::test]
+async fn an_empty_check_command_is_refused() {
+    let arguments = ["register", "api", "one", "10.0.0.1:80", "--check-command", " ", "--", "true"];
+    let refused = Shell::open().await.run(&arguments).await;
+    assert!(refused.code != 0 && refused.err.contains("--check-command"), "{refused:?}");
+}
