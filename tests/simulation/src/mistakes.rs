@@ -20,6 +20,7 @@ pub const ALL: &[(&str, &str)] = &[
     ("fence-not-raised", "late"),
     ("gap-before-a-watch-ignored", "calm"),
     ("given-up-for-an-old-token", "calm"),
+    ("history-recorded-over-a-newer-one", "history"),
     ("instance-not-registered-again", "services"),
     ("lease-counted-from-the-answer", "loss"),
     ("lease-held-until-a-timer-ends-it", "loss"),

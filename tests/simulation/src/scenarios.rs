@@ -10,6 +10,7 @@ mod calm;
 mod config;
 mod election;
 mod job;
+mod history;
 mod kv;
 mod late;
 mod lock;
@@ -48,6 +49,7 @@ pub const ALL: &[Scenario] = &[
         run: |options, settings| run(options, Settings { members: 3, ..settings }, addresses::run),
     },
     Scenario { name: "config", run: |options, settings| run(options, settings, config::run) },
+    Scenario { name: "history", run: |options, settings| run(options, settings, history::run) },
 ];
 
 /// Schedules that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a

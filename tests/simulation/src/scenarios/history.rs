@@ -1,0 +1,159 @@
+//! Savers that record the history of a configuration, beside one that does not.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use etcd_client::proto::PbEvent;
+use gocore_etcd_core::config::{HistoryOptions, Map, Value};
+use gocore_etcd_core::{Document, EtcdSource, Result};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use crate::checks::limits::within;
+use crate::checks::remains;
+use crate::world::{World, broken};
+use crate::{chance, faults, say};
+
+const CONFIG: &str = "/go-core/config/app/";
+const HISTORY: &str = "/go-core/.gocore-history/app/";
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_VERSIONS: usize = 5;
+/// The value of each document of the saver without a history begins with this.
+const PLAIN: &str = "plain";
+
+/// The changes of all keys by revision; None for a deletion.
+type Changes = BTreeMap<i64, Vec<(String, Option<String>)>>;
+
+/// Every recording save that changed something has exactly one entry of its own, in order, until it is pruned.
+pub(super) async fn run(world: World) {
+    let changes = Arc::new(Mutex::new(Changes::new()));
+    let observed = Arc::clone(&changes);
+    world.cluster.observe(Box::new(move |event: &PbEvent| {
+        let Some(kv) = &event.kv else { return };
+        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        let change = (text(&kv.key), (kv.version > 0).then(|| text(&kv.value)));
+        observed.lock().expect("no panic").entry(kv.mod_revision).or_default().push(change);
+    }));
+    let mut clients: Vec<_> = (0..chance::number(2..4)).map(|number| format!("client{number}")).collect();
+    clients.push(PLAIN.to_owned());
+    // Large copies are put before their save.
+    let (values, padding) =
+        if chance::happens(0.05) { (2, 140_000) } else { (chance::millis(1..120).as_millis() as usize, 0) };
+    let faulty = chance::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
+    let mut running = JoinSet::new();
+    for name in &clients {
+        let saving = save(world.clone(), name.clone(), (values, padding), Instant::now() + faulty);
+        running.spawn(world.process(name).run(saving));
+    }
+    faults::inject(&world, &clients, faulty).await;
+    let confirmed = running.join_all().await.concat();
+    sleep(Duration::from_secs(13)).await;
+    let changes = changes.lock().expect("no panic").clone();
+    check(&changes, &confirmed);
+    world.cluster.delete_all();
+    remains::none(&world).await;
+}
+
+/// Returns the revisions and messages of the saves that were confirmed. No two saves have the same message or document.
+async fn save(world: World, name: String, (values, padding): (usize, usize), end: Instant) -> Vec<(i64, String)> {
+    let client = world.client(&name).await;
+    let mut source = client.config_source("app").expect("the client is open").with_timeout(TIMEOUT);
+    if name != PLAIN {
+        source = source.with_history(HistoryOptions::default().max_versions(MAX_VERSIONS)).expect("a valid limit");
+    }
+    let mut confirmed = Vec::new();
+    for number in 0.. {
+        if Instant::now() >= end {
+            break;
+        }
+        sleep(chance::millis(1..if name == PLAIN { 8000 } else { 2000 })).await;
+        let message = format!("{name}-{number}");
+        let value = Value::Text(message.clone() + &"_".repeat(padding));
+        let document = Document::new((0..values).map(|at| (format!("v{at:03}"), value.clone())).collect::<Map>());
+        let saved = match name == PLAIN {
+            true => source.save(&document).await.map(|_| None),
+            false => record(&source.clone().with_message(&message), &document).await,
+        };
+        say!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
+        confirmed.extend(saved.ok().flatten().map(|revision| (revision, message)));
+    }
+    within(Duration::from_secs(6), "close", client.close()).await.ok();
+    confirmed
+}
+
+/// Returns the revision, if the save must have changed something.
+async fn record(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
+    // A pause between two attempts may end after the timeout.
+    let limit = TIMEOUT + Duration::from_secs(1);
+    if chance::happens(0.2) {
+        within(limit, "rollback", source.rollback(None)).await.map(|_| None)
+    } else if chance::happens(0.5) {
+        within(limit, "save", source.save(document)).await.map(Some)
+    } else {
+        let revision = source.load().await?.revision();
+        within(limit, "save_if", source.save_if(document, revision)).await.map(Some)
+    }
+}
+
+/// Replays all changes, and compares each new entry with the document before and after its revision.
+fn check(changes: &Changes, confirmed: &[(i64, String)]) {
+    let mut keys = BTreeMap::new();
+    let (mut newest, mut recorded, mut messages, mut saves) = (0, String::new(), BTreeSet::new(), BTreeSet::new());
+    for (revision, changed) in changes {
+        let before = copy_of_document(&keys);
+        for (key, value) in changed {
+            match value {
+                Some(value) => keys.insert(key.as_str(), value.as_str()),
+                None => keys.remove(key.as_str()),
+            };
+        }
+        let (after, log) = (copy_of_document(&keys), format!("{HISTORY}log/"));
+        let mut entries: Vec<_> =
+            changed.iter().filter_map(|(key, value)| Some((key.strip_prefix(&log)?, value.as_ref()?))).collect();
+        entries.sort_unstable();
+        let mut has_own = false;
+        for (version, entry) in &entries {
+            let entry: serde_json::Value = serde_json::from_str(entry).expect("JSON");
+            newest += 1;
+            if version.parse() != Ok(newest) {
+                broken(format!("revision {revision} records version {version} in place of {newest}"));
+            }
+            let is_own = entry.get("others_revision").is_none();
+            if is_own && (has_own || recorded != before || !messages.insert(entry["message"].to_string())) {
+                broken(format!("version {newest} repeats a save, or the state before it was not recorded"));
+            }
+            let parts = format!("{HISTORY}doc/{version}/{}/", entry["digest"].as_str().unwrap_or_default());
+            let copy: String = below(&keys, &parts).map(|(_, part)| part).collect();
+            if copy == recorded || copy != *if is_own { &after } else { &before } {
+                broken(format!("the copy of version {newest} is not the new state of revision {revision}"));
+            }
+            (recorded, has_own) = (copy, is_own);
+            saves.extend(entry["message"].as_str().map(|message| (*revision, message.to_owned())));
+        }
+        if after != before && !has_own && !after.contains(PLAIN) {
+            broken(format!("the recording save at revision {revision} has no entry"));
+        }
+        let kept: Vec<i64> = below(&keys, &log).filter_map(|(version, _)| version.parse().ok()).collect();
+        if !kept.iter().copied().eq((newest - MAX_VERSIONS as i64).max(0) + 1..=newest) {
+            broken(format!("at revision {revision} the versions are {kept:?}, and the newest is {newest}"));
+        }
+        let copies = format!("{HISTORY}doc/");
+        let copies: BTreeSet<_> = below(&keys, &copies).filter_map(|(key, _)| Some(key.rsplit_once('/')?.0)).collect();
+        if !entries.is_empty() && copies.len() != kept.len() {
+            broken(format!("at revision {revision} the versions {kept:?} have the copies {copies:?}"));
+        }
+    }
+    if let Some((revision, message)) = confirmed.iter().find(|save| !saves.contains(save)) {
+        broken(format!("{message} was saved at revision {revision}, which has no such entry"));
+    }
+}
+
+fn below<'a>(keys: &BTreeMap<&'a str, &'a str>, prefix: &str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    keys.iter().filter_map(move |(key, value)| Some((key.strip_prefix(prefix)?, *value)))
+}
+
+/// The stored document in the documented format of a copy.
+fn copy_of_document(keys: &BTreeMap<&str, &str>) -> String {
+    below(keys, CONFIG).map(|(key, value)| format!("{} {} {key} {value}\n", key.len(), value.len())).collect()
+}
