@@ -141,7 +141,7 @@ typedef struct gocore_etcd_client gocore_etcd_client;
  */
 typedef struct gocore_etcd_config_change gocore_etcd_config_change;
 
-/* The changed configuration that a gocore_etcd_config_update_callback returns. */
+/* The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns. */
 typedef struct gocore_etcd_config_draft gocore_etcd_config_draft;
 
 /* The recorded versions of a configuration, the oldest first.
@@ -155,6 +155,13 @@ typedef struct gocore_etcd_config_history gocore_etcd_config_history;
  * Ownership: freed with gocore_etcd_config_manager_free; it keeps its sources alive. Threads: any number at once.
  */
 typedef struct gocore_etcd_config_manager gocore_etcd_config_manager;
+
+/* A configuration at one moment.
+ *
+ * Ownership: freed with gocore_etcd_config_snapshot_free. It belongs to no manager or client. Threads: any number may
+ * read it at once.
+ */
+typedef struct gocore_etcd_config_snapshot gocore_etcd_config_snapshot;
 
 /* Stores one configuration document.
  *
@@ -663,6 +670,13 @@ gocore_etcd_status gocore_etcd_client_below(const gocore_etcd_client *client,
                                             size_t parts_len,
                                             char **prefix,
                                             gocore_etcd_error **err);
+
+/* Whether the client is connected to etcd, as `connected` of gocore_etcd_client_status_json. Sends no request.
+ *
+ * Ownership: borrows `client`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
+ * child. Since 0.3.
+ */
+bool gocore_etcd_client_is_connected(const gocore_etcd_client *client);
 
 /* The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
  * `state`, `in_use` and `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`,
@@ -1251,6 +1265,11 @@ gocore_etcd_status gocore_etcd_kv_delete(gocore_etcd_client *client,
 /* Compares the value with `value`. */
 #define GOCORE_ETCD_TARGET_VALUE 4
 
+/* A guard, as `guard` and `leadership` of a transaction, of which it may have any number. `key` is the result of
+ * gocore_etcd_lock_guard_key or gocore_etcd_leadership_guard_key, and `number` is the fencing token.
+ */
+#define GOCORE_ETCD_TARGET_GUARD 5
+
 /* Equal to. This is the default. */
 #define GOCORE_ETCD_COMPARE_EQUAL 0
 
@@ -1343,19 +1362,11 @@ typedef struct gocore_etcd_txn {
     const struct gocore_etcd_lock *guard;
     /* An additional condition: this leadership is still held. NULL: none. */
     const struct gocore_etcd_leadership *leadership;
-    /* Further locks that must be held, as `guard`. */
-    const struct gocore_etcd_lock *const *guards;
-    /* How many there are. */
-    size_t guards_len;
-    /* Further leaderships that must be held. */
-    const struct gocore_etcd_leadership *const *leaderships;
-    /* How many there are. */
-    size_t leaderships_len;
 } gocore_etcd_txn;
 
 /* Every field of gocore_etcd_txn at its default. */
 #define GOCORE_ETCD_TXN_INIT \
-    { sizeof(gocore_etcd_txn), NULL, 0, NULL, 0, NULL, 0, NULL, NULL, NULL, 0, NULL, 0 }
+    { sizeof(gocore_etcd_txn), NULL, 0, NULL, 0, NULL, 0, NULL, NULL }
 
 /* Executes a transaction. Conditions that do not hold are not an error: gocore_etcd_txn_result_succeeded is then
  * false.
@@ -1372,6 +1383,20 @@ gocore_etcd_status gocore_etcd_kv_txn(gocore_etcd_client *client,
                                       int64_t timeout_ms,
                                       gocore_etcd_txn_result **result,
                                       gocore_etcd_error **err);
+
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
+ * waits. Errors: none. Since 0.3.
+ */
+char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
+
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any; never
+ * waits. Errors: none. Since 0.3.
+ */
+char *gocore_etcd_leadership_guard_key(const gocore_etcd_leadership *leadership);
 
 /* =================================================================================================================
  * Results of transactions
@@ -5255,7 +5280,7 @@ gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_co
  *
  * The configuration of a program. By default it is stored in a YAML file; it can also be stored in etcd, and overlays
  * can be merged on top of this base. Each setting has its value from the first of these that contains one: overrides,
- * environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
+ * flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
  * sources.
  *
  * A configuration that cannot be read, or that the program's validator refuses, never replaces the one in force.
@@ -5449,7 +5474,8 @@ gocore_etcd_status gocore_etcd_config_manager_stop_watch(gocore_etcd_config_mana
                                                          gocore_etcd_error **err);
 
 /* Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
- * source has had no connection for some seconds. NULL otherwise.
+ * source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
+ * in force. NULL otherwise.
  *
  * Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
  * waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -5502,6 +5528,16 @@ gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manag
                                                         gocore_etcd_user_free user_free,
                                                         gocore_etcd_subscription **subscription,
                                                         gocore_etcd_error **err);
+
+/* Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`. The
+ * configuration stays in force. The callbacks of gocore_etcd_config_manager_on_error receive an error with the status
+ * INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is in force. Returns false
+ * outside of such a callback.
+ *
+ * Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
+ * Since 0.3.
+ */
+bool gocore_etcd_config_manager_fail_current_change(const char *why);
 
 /* Runs `callback` with each error that occurs while the configuration is watched: a source cannot be read, or the
  * validator refused a configuration. The configuration in force stays, and the watch continues. `*subscription` is the
@@ -5593,6 +5629,216 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_conf
                                                                 void *user_data,
                                                                 gocore_etcd_user_free user_free,
                                                                 gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Configuration manager: command-line flags
+ *
+ * Each value of the defaults has a flag, such as --server.max-conns for "max_conns" in "server". It is followed by its
+ * value, or by "=" and its value. A boolean needs none: --debug, --debug=false. Lists and maps are written in YAML.
+ */
+
+/* What the help text says about one flag. An element of an array, to be initialised with zeros. */
+typedef struct gocore_etcd_config_flag {
+    /* The path of its value, such as "server.max_conns". */
+    const char *path;
+    /* Its description. NULL: none. */
+    const char *description;
+    /* 1: hide the default of the value, or of all values below it. That also happens without this if the path contains a
+       word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query. */
+    int32_t secret;
+    /* Must be zero. */
+    int32_t reserved;
+} gocore_etcd_config_flag;
+
+/* Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were given
+ * take precedence over environment variables, overlays, the base and the defaults. They are never written.
+ *
+ * `*argc` and `argv` are changed: the name of the program and all other arguments remain, in their order, followed by
+ * NULL. Among them are --help and unknown flags. Nothing after "--" is a flag. After an error nothing has changed.
+ *
+ * `flags` describe some of the flags. `*help` (which may be NULL) is the help text: one line for each flag, with its
+ * description and its default.
+ *
+ * Ownership: borrows `manager`; the caller frees `*help` with gocore_etcd_string_free, and `*err`. Threads: any; never
+ * waits. Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the
+ * default. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_manager *manager,
+                                                         int *argc,
+                                                         char **argv,
+                                                         const gocore_etcd_config_flag *flags,
+                                                         size_t flags_len,
+                                                         char **help,
+                                                         gocore_etcd_error **err);
+
+/* =================================================================================================================
+ * Configuration manager: typed values
+ *
+ * A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so the
+ * values of one snapshot belong together.
+ *
+ * A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host". Names match
+ * without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an integer
+ * as a string. Errors name the path, never the value, which may be a secret.
+ */
+
+/* A snapshot of the configuration in force. Before the first read, of the defaults.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads: any;
+ * never waits. Errors: none; NULL in a forked child. Since 0.3.
+ */
+gocore_etcd_config_snapshot *gocore_etcd_config_manager_snapshot(const gocore_etcd_config_manager *manager);
+
+/* Makes a snapshot of a document, such as the one that a validator or a callback has received. `*snapshot` is the
+ * snapshot.
+ *
+ * Ownership: the caller frees `*snapshot` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT if `json` is
+ * not a JSON object. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_parse(const char *json,
+                                                     gocore_etcd_config_snapshot **snapshot,
+                                                     gocore_etcd_error **err);
+
+/* Reads the integer at `path`. `*value` (which may be NULL) is the integer.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; NOT_FOUND
+ * if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_int(const gocore_etcd_config_snapshot *snapshot,
+                                                       const char *path,
+                                                       int64_t *value,
+                                                       gocore_etcd_error **err);
+
+/* Reads the integer at `path`, which must not be negative. `*value` (which may be NULL) is the integer.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_uint(const gocore_etcd_config_snapshot *snapshot,
+                                                        const char *path,
+                                                        uint64_t *value,
+                                                        gocore_etcd_error **err);
+
+/* Reads the number at `path`, which may be an integer. `*value` (which may be NULL) is the number.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_double(const gocore_etcd_config_snapshot *snapshot,
+                                                          const char *path,
+                                                          double *value,
+                                                          gocore_etcd_error **err);
+
+/* Reads the boolean at `path`. `*value` (which may be NULL) is the boolean.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_bool(const gocore_etcd_config_snapshot *snapshot,
+                                                        const char *path,
+                                                        bool *value,
+                                                        gocore_etcd_error **err);
+
+/* Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is the
+ * duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ms(const gocore_etcd_config_snapshot *snapshot,
+                                                               const char *path,
+                                                               int64_t *value,
+                                                               gocore_etcd_error **err);
+
+/* Reads the length of the list at `path`. `*value` (which may be NULL) is the number of its items.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_len(const gocore_etcd_config_snapshot *snapshot,
+                                                       const char *path,
+                                                       size_t *value,
+                                                       gocore_etcd_error **err);
+
+/* Reads the string at `path`. `*value` is a copy of it.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any; never
+ * waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_string(const gocore_etcd_config_snapshot *snapshot,
+                                                          const char *path,
+                                                          char **value,
+                                                          gocore_etcd_error **err);
+
+/* Frees a snapshot. NULL is allowed.
+ *
+ * Ownership: takes `snapshot`. Threads: any; never waits. Errors: none. Since 0.3.
+ */
+void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
+
+/* =================================================================================================================
+ * Configuration documents: sources of your own
+ *
+ * A source whose document the program itself loads, for example from a secret store or over HTTP. It can be the base or
+ * an overlay of a manager, and works with all functions for sources. It has no revisions.
+ *
+ * Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
+ * the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return UNAVAILABLE
+ * if the store cannot be reached: a manager then goes on without the overlay, or with its last known values.
+ */
+
+/* Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
+ * nothing is stored. `draft` is borrowed for the call.
+ */
+typedef int32_t (*gocore_etcd_config_custom_load_callback)(void *user_data,
+                                                           gocore_etcd_config_draft *draft,
+                                                           char *why,
+                                                           size_t why_len);
+
+/* Replaces the whole document and returns GOCORE_ETCD_STATUS_OK. `json` is borrowed for the call. */
+typedef int32_t (*gocore_etcd_config_custom_save_callback)(void *user_data,
+                                                           const char *json,
+                                                           char *why,
+                                                           size_t why_len);
+
+/* A source of your own. Only `load` is required. */
+typedef struct gocore_etcd_config_custom_source {
+    /* Set by GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT. */
+    size_t struct_size;
+    /* Its name in errors and in the log. NULL: "custom". */
+    const char *name;
+    /* Loads the document. */
+    gocore_etcd_config_custom_load_callback load;
+    /* Saves the document. NULL: the source is read-only. */
+    gocore_etcd_config_custom_save_callback save;
+    /* How often a watch loads the document again, in milliseconds. 0: the source cannot be watched. */
+    int64_t poll_interval_ms;
+    /* How long a callback may take until its call fails with DEADLINE_EXCEEDED, in milliseconds. 0: 30 s. */
+    int64_t request_timeout_ms;
+} gocore_etcd_config_custom_source;
+
+/* Every field of gocore_etcd_config_custom_source at its default. */
+#define GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT \
+    { sizeof(gocore_etcd_config_custom_source), NULL, 0, 0, 0, 0 }
+
+/* Opens a source of your own. `*source` is the source. Calls no callback yet.
+ *
+ * Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is given back by
+ * `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_open_custom(const gocore_etcd_config_custom_source *custom,
+                                                         void *user_data,
+                                                         gocore_etcd_user_free user_free,
+                                                         gocore_etcd_config_source **source,
+                                                         gocore_etcd_error **err);
+
+/* Makes the watches of a source of your own load its document now, instead of at the end of their poll interval. For
+ * other sources it does nothing. NULL is allowed.
+ *
+ * Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ */
+void gocore_etcd_config_source_notify(const gocore_etcd_config_source *source);
 
 /* =================================================================================================================
  * Election

@@ -45,6 +45,14 @@ impl Descriptor {
         self
     }
 
+    /// Checks that the instance can be registered.
+    ///
+    /// # Errors
+    /// InvalidArgument, which names the field.
+    pub fn validate(&self) -> Result<()> {
+        self.clone().check("descriptor.validate").map(drop)
+    }
+
     /// Checks the instance and trims slashes around its name. Fails with InvalidArgument, which names the field.
     pub(crate) fn check(mut self, op: &'static str) -> Result<Self> {
         self.name = keyspace::name(op, "name", &self.name)?.to_owned();

@@ -146,5 +146,6 @@ mod documents {
         Locks "../../docs/locks.md"
         Rust "../../docs/rust.md"
         Services "../../docs/services.md"
+        Settings "../../docs/settings.md"
     }
 }

@@ -283,6 +283,22 @@ impl Txn {
 #[derive(Clone, Debug)]
 pub struct Guard(pub(crate) Compare);
 
+/// For C, where a guard is the key of the owner and its fencing token.
+#[doc(hidden)]
+impl From<(&[u8], i64)> for Guard {
+    fn from((key, token): (&[u8], i64)) -> Self {
+        Self(Compare::create_revision(key, Cmp::Equal, token))
+    }
+}
+
+/// The key of the owner.
+#[doc(hidden)]
+impl From<Guard> for Vec<u8> {
+    fn from(guard: Guard) -> Self {
+        guard.0.key
+    }
+}
+
 /// What a transaction did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TxnResult {

@@ -202,6 +202,15 @@ pub extern "C" fn gocore_etcd_client_below(
     })
 }
 
+/// Whether the client is connected to etcd, as `connected` of gocore_etcd_client_status_json. Sends no request.
+///
+/// Ownership: borrows `client`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
+/// child. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
+    getter(client, false, |client| client.shared.get("client.status").is_ok_and(|shared| shared.client.is_connected()))
+}
+
 /// The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
 /// `state`, `in_use` and `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`,
 /// `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are seconds

@@ -2,7 +2,7 @@
 //!
 //! The configuration of a program. By default it is stored in a YAML file; it can also be stored in etcd, and overlays
 //! can be merged on top of this base. Each setting has its value from the first of these that contains one: overrides,
-//! environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
+//! flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
 //! sources.
 //!
 //! A configuration that cannot be read, or that the program's validator refuses, never replaces the one in force.
@@ -19,8 +19,8 @@ use gocore_etcd_core::config::engine::Engine;
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
 pub(crate) use self::changer::{Changer, Done};
-pub(crate) use self::managed::ManagerShared;
-use self::managed::{Json, Managed, Validator};
+use self::managed::{Json, Validator};
+pub(crate) use self::managed::{Managed, ManagerShared};
 use crate::args::{Handle, Input, handle, limit, optional_handle};
 use crate::background::{Background, Running};
 use crate::callback::CallbackExecutor;
@@ -207,8 +207,8 @@ pub extern "C" fn gocore_etcd_config_manager_write(
     })
 }
 
-/// The changed configuration that a gocore_etcd_config_update_callback returns.
-pub struct gocore_etcd_config_draft(Option<Result<Document>>);
+/// The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns.
+pub struct gocore_etcd_config_draft(pub(crate) Option<Result<Document>>);
 
 /// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends and
 /// changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
@@ -344,7 +344,8 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
 }
 
 /// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
-/// source has had no connection for some seconds. NULL otherwise.
+/// source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
+/// in force. NULL otherwise.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
 /// waits. Errors: none; NULL in a forked child. Since 0.2.

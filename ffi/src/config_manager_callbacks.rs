@@ -2,22 +2,23 @@
 //!
 //! Callbacks for changes and errors, and reading and writing without blocking.
 
+use std::cell::RefCell;
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, stream};
-use gocore_etcd_core::bridge::{CancelToken, Limit, invalid};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, guarded, invalid};
 use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
 
-use crate::args::{handle, limit};
+use crate::args::{handle, limit, lossy_text};
 use crate::callback::completion::{Ready, begin};
 use crate::callback::stream::listen;
 use crate::callback::user_data::UserData;
 use crate::config_manager::{
-    Changer, Done, ManagerShared, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
+    Changer, Done, Managed, ManagerShared, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
 };
 use crate::config_source::document;
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
@@ -55,13 +56,41 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
         let changes = stream::unfold(manager.managed.engine.changes(), |mut changes| async {
             Some((Ok(changes.next().await?), changes))
         });
+        let managed = Arc::downgrade(&manager.managed);
         let call = move |user_data, change: Result<Change<Arc<CStr>>>| match change {
-            Ok(change) => callback(user_data, change.old.as_ptr(), change.new.as_ptr()),
+            Ok(change) => {
+                let outer = CHANGING.replace(Some(ForkGuarded::new(managed.clone())));
+                callback(user_data, change.old.as_ptr(), change.new.as_ptr());
+                CHANGING.set(outer);
+            }
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),
         };
         manager.managed.subscribe(op, changes, user, call, |events| out.give(events.into()))
     })
+}
+
+thread_local! {
+    /// The manager whose change callback runs on this thread.
+    static CHANGING: RefCell<Option<ForkGuarded<Weak<Managed>>>> = const { RefCell::new(None) };
+}
+
+/// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`. The
+/// configuration stays in force. The callbacks of gocore_etcd_config_manager_on_error receive an error with the status
+/// INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is in force. Returns false
+/// outside of such a callback.
+///
+/// Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
+    let op = "config.on_change";
+    let reported = guarded(op, || {
+        let why = lossy_text(op, "why", why)?;
+        let managed = CHANGING.with_borrow(|managed| managed.as_ref()?.get(op).ok()?.upgrade());
+        Ok(managed.inspect(|managed| managed.report(managed.engine.handler_failed(&why))).is_some())
+    });
+    reported.unwrap_or(false)
 }
 
 /// Runs `callback` with each error that occurs while the configuration is watched: a source cannot be read, or the

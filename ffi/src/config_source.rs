@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed, invalid, unreadable};
 use gocore_etcd_core::config::HistoryOptions;
+use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
 use crate::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_text, text};
@@ -76,6 +77,12 @@ unsafe impl Input for gocore_etcd_config_save_options {
 /// Ownership: freed with gocore_etcd_config_source_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_config_source(ForkGuarded<Arc<SourceShared>>);
 
+impl gocore_etcd_config_source {
+    pub(crate) fn new(location: Location, background: Arc<Background>) -> Self {
+        Self(ForkGuarded::new(Arc::new(SourceShared { location, background })))
+    }
+}
+
 impl Handle for gocore_etcd_config_source {
     type Shared = SourceShared;
     fn shared(&self) -> &ForkGuarded<Arc<SourceShared>> {
@@ -84,17 +91,18 @@ impl Handle for gocore_etcd_config_source {
 }
 
 pub(crate) struct SourceShared {
-    location: Location,
+    pub(crate) location: Location,
     pub(crate) background: Arc<Background>,
 }
 
-enum Location {
+pub(crate) enum Location {
     Etcd(EtcdSource),
     File(FileSource),
+    Custom(CustomSource),
 }
 
 impl SourceShared {
-    /// The background of its client. None for a file.
+    /// The background of its client. None if it is not in etcd.
     pub(crate) fn of_client(&self) -> Option<&Arc<Background>> {
         matches!(self.location, Location::Etcd(_)).then_some(&self.background)
     }
@@ -103,6 +111,7 @@ impl SourceShared {
         match &self.location {
             Location::Etcd(source) => Box::new(source.clone()),
             Location::File(source) => Box::new(source.clone()),
+            Location::Custom(source) => Box::new(source.clone()),
         }
     }
 
@@ -112,6 +121,7 @@ impl SourceShared {
             (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
             (Location::Etcd(source), None) => Ok(source.clone()),
             (Location::File(_), _) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+            (Location::Custom(_), _) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
         }
     }
 
@@ -121,7 +131,7 @@ impl SourceShared {
         match (&self.location, limit.for_request()) {
             (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Limit::Never),
             (Location::Etcd(_), None) => (self.source(), Limit::Never),
-            (Location::File(_), _) => (self.source(), limit),
+            (Location::File(_) | Location::Custom(_), _) => (self.source(), limit),
         }
     }
 }
@@ -240,8 +250,7 @@ pub extern "C" fn gocore_etcd_config_source_open(
             Some(history) => source.with_history(history)?,
             None => source,
         });
-        let shared = SourceShared { location, background: client.background.clone() };
-        out.give(gocore_etcd_config_source(ForkGuarded::new(Arc::new(shared))));
+        out.give(gocore_etcd_config_source::new(location, client.background.clone()));
         Ok(OK)
     })
 }
@@ -269,7 +278,7 @@ pub extern "C" fn gocore_etcd_config_source_open_file(
         let out = Out::new(op, "source", source)?;
         let location = Location::File(FileSource::new(text(op, "path", path)?, text(op, "name", name)?)?);
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
-        out.give(gocore_etcd_config_source(ForkGuarded::new(Arc::new(SourceShared { location, background }))));
+        out.give(gocore_etcd_config_source::new(location, background));
         Ok(OK)
     })
 }

@@ -16,7 +16,7 @@
 //! - [`descriptor`], [`registry`], [`registration`], [`registration_callbacks`], [`publish`], [`publication`]
 //! - [`discovery`], [`service_listing`], [`service_event`], [`service_view`], [`service_pick`]
 //! - [`config_source`], [`config_change`], [`config_source_callbacks`], [`config_version`], [`config_history`]
-//! - [`config_manager`], [`config_manager_callbacks`]
+//! - [`config_manager`], [`config_manager_callbacks`], [`config_flags`], [`config_snapshot`], [`config_custom_source`]
 //! - [`election`], [`leader`], [`leadership`], [`election_callbacks`], [`candidacy`], [`election_run`]
 //!
 //! Shared by the sections:
@@ -139,6 +139,12 @@ pub mod config_history;
 pub mod config_manager;
 
 pub mod config_manager_callbacks;
+
+pub mod config_flags;
+
+pub mod config_snapshot;
+
+pub mod config_custom_source;
 
 pub mod election;
 

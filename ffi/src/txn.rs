@@ -3,14 +3,15 @@
 //! If all conditions hold, a transaction runs one list of operations, otherwise another one. It is atomic and has a
 //! single revision.
 
-use std::ffi::c_void;
+use std::ffi::{CString, c_char, c_void};
+use std::ptr;
 
 use gocore_etcd_core::bridge::{Limit, checked_txn, invalid};
-use gocore_etcd_core::{Cmp, Compare, Op, Result, Txn};
+use gocore_etcd_core::{Cmp, Compare, Guard, Op, Result, Txn};
 
-use crate::args::{Input, array, bytes, choice, handle, input, limit, must_be_zero, optional_handle};
+use crate::args::{Handle, Input, array, bytes, choice, handle, input, limit, must_be_zero, optional_handle};
 use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry_point::{OK, enter};
+use crate::entry_point::{OK, enter, getter};
 use crate::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::kv::{Request, request};
 use crate::leadership::gocore_etcd_leadership;
@@ -30,6 +31,9 @@ pub const GOCORE_ETCD_TARGET_VERSION: i32 = 2;
 pub const GOCORE_ETCD_TARGET_LEASE: i32 = 3;
 /// Compares the value with `value`.
 pub const GOCORE_ETCD_TARGET_VALUE: i32 = 4;
+/// A guard, as `guard` and `leadership` of a transaction, of which it may have any number. `key` is the result of
+/// gocore_etcd_lock_guard_key or gocore_etcd_leadership_guard_key, and `number` is the fencing token.
+pub const GOCORE_ETCD_TARGET_GUARD: i32 = 5;
 
 /// Equal to. This is the default.
 pub const GOCORE_ETCD_COMPARE_EQUAL: i32 = 0;
@@ -125,14 +129,6 @@ pub struct gocore_etcd_txn {
     pub guard: *const gocore_etcd_lock,
     /// An additional condition: this leadership is still held. NULL: none.
     pub leadership: *const gocore_etcd_leadership,
-    /// Further locks that must be held, as `guard`.
-    pub guards: *const *const gocore_etcd_lock,
-    /// How many there are.
-    pub guards_len: usize,
-    /// Further leaderships that must be held.
-    pub leaderships: *const *const gocore_etcd_leadership,
-    /// How many there are.
-    pub leaderships_len: usize,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -167,6 +163,29 @@ pub extern "C" fn gocore_etcd_kv_txn(
     })
 }
 
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
+/// waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
+    getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().peek().held.guard()))
+}
+
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any; never
+/// waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
+    getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().peek().held.guard()))
+}
+
+fn guard_key(guard: Guard) -> *mut c_char {
+    // Cannot fail: the core refuses names with NUL.
+    CString::new(guard).unwrap_or_default().into_raw()
+}
+
 /// Checks a transaction and prepares its request.
 pub(crate) fn commit(
     op: &'static str,
@@ -185,19 +204,18 @@ fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<T
     let given = input(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
     let mut plan = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
-        plan = plan.when(condition(op, one)?);
+        plan = match one.target {
+            GOCORE_ETCD_TARGET_GUARD => {
+                plan.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
+            }
+            _ => plan.when(condition(op, one)?),
+        };
     }
     if let Some(lock) = optional_handle(op, given.guard)? {
         plan = plan.guarded_by(&*lock.held);
     }
     if let Some(leader) = optional_handle(op, given.leadership)? {
         plan = plan.guarded_by(&*leader.held);
-    }
-    for lock in array(op, "txn.guards", given.guards, given.guards_len)? {
-        plan = plan.guarded_by(&*handle(op, "txn.guards", *lock)?.held);
-    }
-    for leader in array(op, "txn.leaderships", given.leaderships, given.leaderships_len)? {
-        plan = plan.guarded_by(&*handle(op, "txn.leaderships", *leader)?.held);
     }
     for one in array(op, "txn.then_ops", given.then_ops, given.then_ops_len)? {
         plan = plan.then(operation(op, one, depth)?);

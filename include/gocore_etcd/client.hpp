@@ -98,6 +98,8 @@ public:
         range.scope = error ? Scope::key : Scope::prefix;
         return range;
     }
+    /// Whether the client is connected to etcd. Sends no request.
+    bool is_connected() const noexcept { return gocore_etcd_client_is_connected(handle_.get()); }
     /// The state of the client as JSON, as gocore_etcd_client_status_json describes it. Empty on an error.
     std::string status_json(Error &error) const noexcept { return told(gocore_etcd_client_status_json, error); }
     /// The metrics of the client in the text format of Prometheus. Empty on an error.

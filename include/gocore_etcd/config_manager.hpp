@@ -4,6 +4,8 @@
 #define GOCORE_ETCD_CONFIG_MANAGER_HPP
 
 #include "config.hpp"
+#include "config_flags.hpp"
+#include "config_snapshot.hpp"
 #include "config_source.hpp"
 
 #include <condition_variable>
@@ -115,6 +117,17 @@ template <typename Change, typename Handler> struct AsyncUpdate {
     /// After a timeout the function may still run, so its failure is only read after a success.
     void operator()(const Error &result) { handler(result ? result : changer.failure); }
 };
+
+/// Runs a change handler. An exception is logged, and becomes an error of the manager.
+template <typename Call> void applied(Call &&call) noexcept
+{
+    const Error failure = caught(GOCORE_ETCD_STATUS_INTERNAL, "a handler", [&] { return call(), Error(); });
+    if (!failure)
+        return;
+    if (!gocore_etcd_log_write(GOCORE_ETCD_LOG_ERROR, failure.what()))
+        std::fprintf(stderr, "gocore_etcd: %s\n", failure.what());
+    gocore_etcd_config_manager_fail_current_change(failure.what());
+}
 
 using Validate = std::function<std::string(std::string_view json)>;
 
@@ -252,6 +265,21 @@ public:
             return std::string(detail::view(json.get()));
         });
     }
+    /// The same configuration, with typed values: `snapshot().get<int>("server.port")`. Empty on an error.
+    ConfigSnapshot snapshot(Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            return ConfigSnapshot({detail::or_error(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error),
+                                   gocore_etcd_config_snapshot_free});
+        });
+    }
+    /// Takes the flags of the configuration, such as `--server.max-conns 10`, out of the arguments of `main`. Returns the
+    /// other arguments and a help text, in which `flags` describe some of them. From the next read on, the flags that were
+    /// given take precedence over everything but overrides. The error for a wrong value names its flag.
+    Arguments parse_args(int argc, const char *const *argv, const std::vector<Flag> &flags, Error &error) const noexcept
+    {
+        return detail::parse_args(handle_.get(), argc, argv, flags, error);
+    }
     /// Reads the configuration from all sources and puts it in force. False on an error; then the configuration in
     /// force stays.
     bool read(Timeout timeout, Error &error) const noexcept
@@ -356,13 +384,14 @@ public:
     /// does not change.
     void reset() const noexcept { gocore_etcd_config_manager_reset(handle_.get()); }
     /// Runs `handler(std::string_view old_json, std::string_view new_json)` whenever the configuration in force
-    /// changes. A slow handler receives several changes as one. Empty on an error.
+    /// changes. A slow handler receives several changes as one. If it throws, the configuration stays in force,
+    /// and on_error and last_error report the exception. Empty on an error.
     template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_change_callback callback = [](void *data, const char *old_json,
                                                                        const char *new_json) {
-            detail::guarded([&] { Data::of(data)(detail::view(old_json), detail::view(new_json)); });
+            detail::applied([&] { Data::of(data)(detail::view(old_json), detail::view(new_json)); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_config_manager_on_change(handle_.get(), callback, given..., detail::Slot(error));
@@ -386,6 +415,10 @@ public:
     template <typename Change> bool update(Change &&change, Error &error) const noexcept
     {
         return update(std::forward<Change>(change), {}, error);
+    }
+    Arguments parse_args(int argc, const char *const *argv, Error &error) const noexcept
+    {
+        return parse_args(argc, argv, {}, error);
     }
     bool read(Error &error) const noexcept { return read({}, error); }
     bool write(const std::string &json, Error &error) const noexcept { return write(json, {}, error); }
@@ -419,6 +452,14 @@ public:
     std::string get() const
     {
         return detail::thrown([&](Error &error) { return get(error); });
+    }
+    ConfigSnapshot snapshot() const
+    {
+        return detail::thrown([&](Error &error) { return snapshot(error); });
+    }
+    Arguments parse_args(int argc, const char *const *argv, const std::vector<Flag> &flags = {}) const
+    {
+        return detail::thrown([&](Error &error) { return parse_args(argc, argv, flags, error); });
     }
     void read(Timeout timeout = {}) const
     {

@@ -3,6 +3,7 @@
 #ifndef GOCORE_ETCD_CONFIG_SOURCE_HPP
 #define GOCORE_ETCD_CONFIG_SOURCE_HPP
 
+#include "config_custom_source.hpp"
 #include "config_version.hpp"
 #include "subscription.hpp"
 
@@ -147,8 +148,21 @@ public:
         gocore_etcd_config_source_open_file(directory, file, &source, detail::Slot(error));
         return detail::taken_as<ConfigSource>(source);
     }
+    /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of its
+    /// functions yet. Empty on an error.
+    static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options,
+                                              Error &error) noexcept
+    {
+        return detail::taken_as<ConfigSource>(detail::open_custom(std::move(source), options, error));
+    }
+    static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, Error &error) noexcept
+    {
+        return custom(std::move(source), {}, error);
+    }
 
     const gocore_etcd_config_source *get() const noexcept { return handle_.get(); }
+    /// Makes the watches of a source of your own load it now, instead of at the end of their poll interval. Never waits.
+    void notify() const noexcept { gocore_etcd_config_source_notify(handle_.get()); }
 
     /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored.
     ///
@@ -333,6 +347,10 @@ public:
     static ConfigSource file(const std::string &path, const std::string &name)
     {
         return *detail::thrown([&](Error &error) { return file(path, name, error); });
+    }
+    static ConfigSource custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options = {})
+    {
+        return *detail::thrown([&](Error &error) { return custom(std::move(source), options, error); });
     }
     ConfigDocument load(Timeout timeout = {}) const
     {

@@ -59,9 +59,8 @@ class Txn;
 
 namespace detail {
 
-// Txn must keep its size. So guards other than its last lock and its last leadership are stored as conditions with these
-// targets, which C does not have, and with their handle as the number.
-inline constexpr int32_t empty_guard = -1, lock_guard = -2, leadership_guard = -3;
+/// The target of the condition for an empty guard. No target of C has this number.
+inline constexpr int32_t empty_guard = -1;
 
 } // namespace detail
 
@@ -90,13 +89,18 @@ class Txn {
 public:
     /// Adds a condition; all must hold.
     Txn &when(Compare compare) { return compares_.push_back(std::move(compare)), *this; }
-    /// Adds the condition that the owner of `lock` still holds it. The lock must live until the commit. After an empty
-    /// one, the commit is refused. A transaction may have several guards; all must hold.
-    Txn &guarded_by(const Lock &lock) { return add_guard(guard_, lock.get(), detail::lock_guard); }
+    /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock; then the condition
+    /// does not hold. After an empty lock, the commit is refused. A transaction may have several guards; all must hold.
+    Txn &guarded_by(const Lock &lock)
+    {
+        guard_ = lock.get();
+        return add_guard(gocore_etcd_lock_guard_key(guard_), lock.token());
+    }
     /// As above, for a leadership.
     Txn &guarded_by(const Leadership &leadership)
     {
-        return add_guard(leadership_, leadership.get(), detail::leadership_guard);
+        leadership_ = leadership.get();
+        return add_guard(gocore_etcd_leadership_guard_key(leadership_), leadership.token());
     }
     /// Adds an operation to run if all conditions hold.
     Txn &then(Op op) { return then_.push_back(std::move(op)), *this; }
@@ -106,19 +110,17 @@ public:
     const std::vector<Compare> &compares() const noexcept { return compares_; }
     const std::vector<Op> &then_ops() const noexcept { return then_; }
     const std::vector<Op> &else_ops() const noexcept { return else_; }
+    /// The handles of the last guards, which are valid as long as these. Their conditions are among `compares`.
     const gocore_etcd_lock *guard() const noexcept { return guard_; }
     const gocore_etcd_leadership *leadership() const noexcept { return leadership_; }
 
 private:
-    template <typename Plain> Txn &add_guard(const Plain *&last, const Plain *handle, int32_t target)
+    /// Frees `key`. It is NULL for an empty guard, which becomes a condition that is refused.
+    Txn &add_guard(char *key, int64_t token)
     {
-        // In C, a guard that is NULL means that there is none. So an empty one becomes a condition that is refused.
-        if (handle == nullptr)
-            return when({detail::empty_guard, {}, Cmp::equal, 0, {}, {}});
-        if (last != nullptr)
-            when({target, {}, Cmp::equal, reinterpret_cast<intptr_t>(last), {}, {}});
-        last = handle;
-        return *this;
+        const detail::Handle<char, gocore_etcd_string_free> held(key);
+        const int32_t target = key == nullptr ? detail::empty_guard : GOCORE_ETCD_TARGET_GUARD;
+        return when({target, std::string(detail::view(key)), Cmp::equal, token, {}, {}});
     }
 
     std::vector<Compare> compares_;
@@ -143,12 +145,7 @@ public:
             if (compare.target == empty_guard)
                 error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT,
                               "invalid argument: txn.guarded_by: the lock or leadership is empty");
-            else if (compare.target == lock_guard)
-                guards_.push_back(reinterpret_cast<const gocore_etcd_lock *>(compare.number));
-            else if (compare.target == leadership_guard)
-                leaderships_.push_back(reinterpret_cast<const gocore_etcd_leadership *>(compare.number));
-            else
-                compares_.push_back(plain(compare));
+            compares_.push_back(plain(compare));
         }
         for (const Op &op : txn.then_ops())
             then_.push_back(plain(op));
@@ -160,13 +157,6 @@ public:
         plain_.then_ops_len = then_.size();
         plain_.else_ops = else_.data();
         plain_.else_ops_len = else_.size();
-        plain_.guard = txn.guard();
-        plain_.leadership = txn.leadership();
-        // Zero without further guards, which an older library accepts.
-        plain_.guards = guards_.data();
-        plain_.guards_len = guards_.size();
-        plain_.leaderships = leaderships_.data();
-        plain_.leaderships_len = leaderships_.size();
     }
     PlainTxn(const PlainTxn &) = delete;
     PlainTxn &operator=(const PlainTxn &) = delete;
@@ -200,8 +190,6 @@ private:
     gocore_etcd_txn plain_ = GOCORE_ETCD_TXN_INIT;
     std::vector<gocore_etcd_compare> compares_;
     std::vector<gocore_etcd_op> then_, else_;
-    std::vector<const gocore_etcd_lock *> guards_;
-    std::vector<const gocore_etcd_leadership *> leaderships_;
     // Lists, because pointers to their elements stay valid.
     std::list<gocore_etcd_range_options> ranges_;
     std::list<PlainTxn> inner_;

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Mapping
+from datetime import timedelta
 from typing import Any, Final
 
 from ._names import fitted, fold
 from ._native import Document
+from ._notation import parsed
 from ._plain import dumped, key_of
 from ._written import Part, Plain, Variable, bare
 
@@ -100,6 +102,9 @@ def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> boo
         for name, entry in value.items():
             above[f"{key}.{name}"] = entry
             joined[".".join([*path, name])] = f"{'.'.join(path)}: {detail['msg']}"
+        return True
+    if problem == "time_delta_parsing" and (duration := parsed(timedelta, str(bare(value)))) is not None:
+        above[key] = duration
         return True
     if isinstance(value, Variable) and problem in _WANT_COLLECTION:
         above[key] = value.parsed

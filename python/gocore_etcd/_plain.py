@@ -9,6 +9,8 @@ from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
 from typing import Any, ClassVar, Protocol, TypeAlias
 
+from ._notation import formatted
+
 
 class Dataclass(Protocol):
     """An instance of a dataclass."""
@@ -42,6 +44,8 @@ def plain(value: object, path: str) -> object:
         return os.fspath(value)
     if isinstance(value, AbstractSet):
         return sorted(value, key=repr)
+    if (string := formatted(value)) is not None:
+        return string
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: give a plain value, such as text")
 
 

@@ -6,6 +6,9 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from ._bytes import text, texts
+from ._native import descriptor_validate
+
 
 @dataclass(frozen=True, slots=True)
 class Descriptor:
@@ -27,6 +30,20 @@ class Descriptor:
     def __post_init__(self) -> None:
         # Copy it, because the caller may change the original.
         object.__setattr__(self, "metadata", dict(self.metadata))
+
+    def validate(self) -> None:
+        """Check that the instance can be registered, as :meth:`Client.register` does. Needs no client.
+
+        Raises:
+            InvalidArgumentError: a field, which is named, is blank or invalid.
+            TypeError: a field is not a string.
+
+        """
+        op = "descriptor.validate"
+        for argument in ("name", "id", "address"):
+            text(op, argument, getattr(self, argument))
+        texts(op, "metadata", self.metadata)
+        descriptor_validate(self)
 
 
 class RegistrationState(enum.StrEnum):

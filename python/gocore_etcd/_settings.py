@@ -6,10 +6,11 @@ import inspect
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from ._declared import all_fields, defaults_of, has_fields, without
 from ._errors import invalid
 from ._model import add_excluded, validated
 from ._native import Document
-from ._plain import dumped
+from ._plain import dumped, public
 from ._typed import Annotation
 from ._written import unwrapped
 
@@ -24,15 +25,40 @@ T = TypeVar("T", bound="Settings")
 class Form(Generic[T]):
     """Converts documents to settings of one type."""
 
-    def __init__(self, op: str, defaults: T) -> None:
-        self.defaults = Document(defaults)
+    def __init__(self, op: str, declared: T | type[T]) -> None:
+        if isinstance(declared, type) and not has_fields(declared):
+            raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
+        defaults, required = defaults_of(declared) if isinstance(declared, type) else (declared, [])
+        self.initial: T = defaults
+        """The defaults as settings. Their required values are None."""
+        self.required: list[list[str]] = required
+        """The paths of the values without a default."""
+        self.defaults = self._without_required(defaults)
         self.is_typed = not isinstance(defaults, Mapping)
         self._kind = type(defaults) if self.is_typed else Mapping
         self._read = _reader(defaults)
         self.like: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
-        if problem := self._problem_of_defaults():
+        if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
+
+    def public_defaults(self) -> Document:
+        """Return the defaults that may be saved and shown."""
+        return self._without_required(public(self.initial))
+
+    def descriptions(self) -> list[tuple[str, str]]:
+        """Return the paths of the fields that have a description, each with it."""
+        return [(path, field.description) for path, field in all_fields(self.initial) if field.description]
+
+    def secrets(self) -> list[str]:
+        """Return the paths whose defaults must not be shown."""
+        shown = self.public_defaults().flat()
+        hidden = [path for path, value in self.defaults.flat().items() if shown.get(path) != value]
+        return hidden + [path for path, field in all_fields(self.initial) if field.is_secret]
+
+    def _without_required(self, settings: Settings) -> Document:
+        document = Document(settings)
+        return Document(without(document.nested(), self.required)) if self.required else document
 
     def _problem_of_defaults(self) -> str:
         """Return why the stored defaults could not be read again; empty if they can."""

@@ -19,6 +19,7 @@ from typing import Any, Final, Literal, Optional, TypeAlias, Union
 from ._model import validated
 from ._names import Shape, fold, join, joined
 from ._native import config_scalar
+from ._notation import NOTATIONS, parsed
 from ._written import Part, Plain, bare, collection, unwrapped
 
 Read: TypeAlias = Callable[[Any, str], Any]
@@ -149,6 +150,17 @@ def _path(annotation: Annotation) -> Read:
     return lambda value, path: annotation.origin(text(value, path))
 
 
+def _notation(annotation: Annotation) -> Read:
+    def read(value: Any, path: str) -> Any:
+        found = value.text if isinstance(value, Plain) else bare(value)
+        made = parsed(annotation.kind, str(found)) if type(found) in {str, int, float} else None
+        if made is None:
+            raise UnfitError(path, NOTATIONS[annotation.kind][1], value)
+        return made
+
+    return read
+
+
 def _union(annotation: Annotation) -> Read:
     readers = [(typing.get_origin(kind) or kind, annotation.of(kind)) for kind in annotation.args]
     is_optional = type(None) in annotation.args
@@ -271,6 +283,7 @@ def _dataclass(annotation: Annotation) -> Read:
 _READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {
     **dict.fromkeys([Any, object], _anything),
     **dict.fromkeys([bool, int, float, str], _scalar),
+    **dict.fromkeys(NOTATIONS, _notation),
     type(None): _none,
     Literal: _literal,
     **dict.fromkeys([Union, types.UnionType], _union),

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ._call import run_sync
 from ._calls.config import ManagerBase, changed
+from ._custom_source import CustomSource
 from ._errors import EtcdError
 from ._handlers import IN_THREAD
 from ._time import DEFAULT, Timeout
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
     from ._native import ConfigCandidate
     from ._plain import Settings
 
-__all__ = ["Manager", "changed"]
+__all__ = ["CustomSource", "Manager", "changed"]
 
 T = TypeVar("T", bound="Settings")
 R = TypeVar("R")
@@ -50,24 +51,27 @@ class Manager(ManagerBase[T]):
     host: 10.0.0.5
     port: 8080
 
-    Each field has its value from the first of these that contains one: overrides, environment variables, overlays (the
-    last one first), the base, the defaults. Names match regardless of case, ``_`` and ``-``. Settings that cannot be
-    read, or that are refused, never replace those in force.
+    Each field has its value from the first of these that contains one: overrides, flags (:meth:`add_arguments`),
+    environment variables, overlays (the last one first), the base, the defaults. Names match regardless of case, ``_``
+    and ``-``. Settings that cannot be read, or that are refused, never replace those in force.
 
     Creating a manager reads and sends nothing.
 
     Args:
         name: the name of the configuration and of its file. Environment variables start with it.
         defaults: a dataclass, a pydantic model or a dict. The settings have the same type. If nothing is stored yet,
-            the defaults are saved, unless ``save_defaults`` is False.
+            the defaults are saved, unless ``save_defaults`` is False. It may also be the class itself; then its fields
+            without a default are required.
         path: the directory of the file ``{name}.yaml``, which is the base. By default the current directory.
-        source: stores the base in this source instead of the file, for example ``client.config_source("billing")``.
+        source: stores the base in this source instead of the file, for example ``client.config_source("billing")``
+            or a :class:`CustomSource` of your own.
         overlays: sources that are merged on top of the base, the last one on top of all others. They are never written.
         overrides: values that take precedence over all others, such as command-line options. They are never written.
             A warning names those for which there is no field.
         environment: whether environment variables are used, for example ``BILLING_SERVER_PORT`` for the field
-            ``server.port`` of ``billing``. They can set only fields that the defaults contain. An empty variable counts
-            as unset. Lists and dicts are written in YAML: ``[a, b]``.
+            ``server.port`` of ``billing``. They can set only fields that the defaults contain, and required ones. An
+            empty variable counts as unset.
+            Lists and dicts are written in YAML: ``[a, b]``.
         environment_prefix: uses environment variables whose names start with this text instead of the name. Choose one
             if Kubernetes has a service with the name of the configuration, for which it sets variables such as
             ``BILLING_PORT``.

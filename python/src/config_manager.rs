@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream;
 use gocore_etcd_core::bridge::{ForkGuarded, Runtime, failed};
-use gocore_etcd_core::config::engine::{Candidate, Change, Engine, Given, SavedDefaults, Setup, Variant};
+use gocore_etcd_core::config::FlagOptions;
+use gocore_etcd_core::config::engine::{Candidate, Change, Engine, Flag, Given, SavedDefaults, Setup, Variant};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -25,7 +26,7 @@ const MAX_PROBLEMS: usize = 64;
 type Value = Arc<Py<PyAny>>;
 
 /// The configuration manager of a program.
-#[pyclass(frozen, module = "gocore_etcd._native")]
+#[pyclass(frozen, weakref, module = "gocore_etcd._native")]
 pub(crate) struct ConfigManager(ForkGuarded<Arc<Shared>>);
 
 struct Shared {
@@ -66,6 +67,7 @@ pub(crate) struct SetupArgument<'py> {
     start_with_last_accepted: bool,
     /// None if the defaults are not saved.
     saved_defaults: Option<Bound<'py, Document>>,
+    required: Vec<Vec<String>>,
     variants: Vec<(Vec<String>, String, Vec<String>)>,
 }
 
@@ -88,6 +90,7 @@ impl SetupArgument<'_> {
                 None => SavedDefaults::None,
             },
             variants: self.variants.into_iter().map(|(path, key, values)| (path, Variant::new(key, values))).collect(),
+            required: self.required,
             untagged: Vec::new(),
         })
     }
@@ -133,6 +136,43 @@ impl ConfigManager {
         enter(py, op, || Ok(ConfigGiven(Arc::new(self.0.get(op)?.engine.given()))))
     }
 
+    /// The command-line flags. The arguments describe some paths, and name those of secrets.
+    fn flags(
+        &self,
+        py: Python<'_>,
+        descriptions: Vec<(String, String)>,
+        secrets: Vec<String>,
+    ) -> PyResult<Vec<ConfigFlag>> {
+        let op = "config.flags";
+        enter(py, op, || {
+            let engine = &self.0.get(op)?.engine;
+            // Fields of the type may have no value in the defaults, for example those of an optional part.
+            let paths: Vec<_> = engine
+                .flags(&FlagOptions::new())?
+                .iter()
+                .map(|flag| flag.path.join(".").to_lowercase() + ".")
+                .collect();
+            let exists = |path: &&String| paths.iter().any(|known| known.starts_with(&(path.to_lowercase() + ".")));
+            let options = secrets.iter().filter(exists).fold(FlagOptions::new(), |options, path| options.secret(path));
+            let descriptions = descriptions.iter().filter(|(path, _)| exists(&path));
+            let options = descriptions.fold(options, |options, (path, text)| options.describe(path, text));
+            Ok(engine.flags(&options)?.into_iter().map(ConfigFlag).collect())
+        })
+    }
+
+    /// Sets the value of a flag, for all later reads.
+    fn set_flag(&self, py: Python<'_>, flag: &ConfigFlag, value: &str) -> PyResult<()> {
+        let op = "config.flags";
+        enter(py, op, || self.0.get(op)?.engine.set_flag(&flag.0, value))
+    }
+
+    /// Reports that a change handler has raised an exception.
+    fn handler_failed(&self, why: &str) {
+        if let Ok(shared) = self.0.get("config.on_change") {
+            shared.tell(shared.engine.handler_failed(why));
+        }
+    }
+
     /// Puts the defaults in force again and ends watches and listeners.
     fn reset(&self, py: Python<'_>) -> PyResult<()> {
         let op = "config.reset";
@@ -149,6 +189,18 @@ impl Drop for ConfigManager {
         if let Ok(shared) = self.0.get("config.manager") {
             shared.reset();
         }
+    }
+}
+
+/// The command-line flag of one value.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigFlag(Flag);
+
+#[pymethods]
+impl ConfigFlag {
+    /// Its name, the placeholder for its value (empty for a boolean), and its help text.
+    fn usage(&self) -> (&str, &str, &str) {
+        (&self.0.name, self.0.placeholder, &self.0.help)
     }
 }
 

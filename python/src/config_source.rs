@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed};
+use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
 use gocore_etcd_core::{
     ConfigChange, ConfigSourceOptions, Document as CoreDocument, ErrorKind, EtcdSource, FileSource, Result, Source,
@@ -31,6 +32,7 @@ struct Inner {
 enum Place {
     Etcd(EtcdSource),
     File(FileSource),
+    Custom(CustomSource),
 }
 
 impl Place {
@@ -38,6 +40,7 @@ impl Place {
         match self {
             Self::Etcd(source) => source,
             Self::File(source) => source,
+            Self::Custom(source) => source,
         }
     }
 
@@ -45,6 +48,7 @@ impl Place {
         match self {
             Self::Etcd(source) => Ok(source),
             Self::File(_) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+            Self::Custom(_) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
         }
     }
 
@@ -117,6 +121,10 @@ impl ConfigSource {
 }
 
 impl ConfigSource {
+    pub(crate) fn custom(source: CustomSource, runtime: Runtime) -> Self {
+        Self(ForkGuarded::new(Inner { place: Place::Custom(source), runtime }))
+    }
+
     /// The source, for a manager.
     ///
     /// # Errors
@@ -125,6 +133,7 @@ impl ConfigSource {
         Ok(match self.0.get(op)?.place.clone() {
             Place::Etcd(source) => Arc::new(source),
             Place::File(source) => Arc::new(source),
+            Place::Custom(source) => Arc::new(source),
         })
     }
 

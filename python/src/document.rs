@@ -122,6 +122,18 @@ pub(crate) fn config_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Op
     read.map(|read| values::object(value.py(), &read)).transpose()
 }
 
+/// The nanoseconds of a duration as Go writes it. None if the string is not one.
+#[pyfunction]
+pub(crate) fn config_parse_duration(text: &str) -> Option<i128> {
+    gocore_etcd_core::config::engine::parse_duration(text)
+}
+
+/// A duration as Go writes it.
+#[pyfunction]
+pub(crate) fn config_format_duration(nanoseconds: i128) -> String {
+    gocore_etcd_core::config::engine::format_duration(nanoseconds)
+}
+
 fn read<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {
     document.to::<BTreeMap<String, T>>().ok()?.into_values().next().map(Into::into)
 }

@@ -21,7 +21,7 @@
 //! - [`cluster`]: members, compaction and raw calls
 //! - [`values`]: keys and changes; [`descriptor`]: a service instance
 //! - [`config_source`]: where configurations are stored; [`document`]: their content; [`config_manager`]: the
-//!   configuration of a program
+//!   configuration of a program; [`config_custom_source`]: sources that Python implements
 //! - [`log`]: the core's log records, for Python's logging
 //! - [`error`]: converts the core's errors to the exceptions of `gocore_etcd/_errors.py`
 
@@ -33,6 +33,7 @@ mod candidacy;
 mod client;
 mod closable;
 mod cluster;
+mod config_custom_source;
 mod config_manager;
 mod config_source;
 mod descriptor;
@@ -74,18 +75,22 @@ mod _native {
     #[pymodule_export]
     use crate::cluster::{client_raw_call, cluster_compact, cluster_members, cluster_revision, cluster_status};
     #[pymodule_export]
+    use crate::config_custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
+    #[pymodule_export]
     use crate::config_manager::{
-        ConfigCandidate, ConfigGiven, ConfigManager, config_accept, config_changes, config_follow, config_problems,
-        config_read, config_write,
+        ConfigCandidate, ConfigFlag, ConfigGiven, ConfigManager, config_accept, config_changes, config_follow,
+        config_problems, config_read, config_write,
     };
     #[pymodule_export]
     use crate::config_source::{ConfigSource, config_file, config_load, config_save, config_source, config_watch};
+    #[pymodule_export]
+    use crate::descriptor::descriptor_validate;
     #[pymodule_export]
     use crate::discovery::{discovery_discover, discovery_services, discovery_watch};
     #[pymodule_export]
     use crate::dispatcher_queue::Queue;
     #[pymodule_export]
-    use crate::document::{Document, config_scalar};
+    use crate::document::{Document, config_format_duration, config_parse_duration, config_scalar};
     #[pymodule_export]
     use crate::election::{election_campaign, election_leader, election_observe, election_try_campaign};
     #[pymodule_export]

@@ -80,7 +80,7 @@ def test_invalid_arguments_are_refused_by_name(manager, client):
     for wrong, options, name in (
         (Since(), {}, "since"),
         (Numbered(), {}, "names"),
-        (Settings, {}, "document"),
+        (dict, {}, "defaults"),
         (3, {}, "document"),
         (Settings(), {"overlays": [client]}, "overlays"),
         (Settings(), {"overlays": FileSource()}, "overlays"),

@@ -18,7 +18,12 @@ pub fn invalid(op: &'static str, argument: &str, why: impl fmt::Display) -> Erro
 
 /// As [`invalid`], for an argument that could not be parsed. The reason is taken from `error`.
 pub fn unreadable(op: &'static str, argument: &str, error: &Error) -> Error {
-    Error::invalid(op, argument, error.detail().unwrap_or(error.kind().as_str()))
+    Error::invalid(op, argument, reason(error))
+}
+
+/// The reason of an error, without its operation.
+pub fn reason(error: &Error) -> String {
+    error.detail().unwrap_or(error.kind().as_str()).to_owned()
 }
 
 /// An error of any kind that arises in the C library or the Python package.

@@ -41,7 +41,7 @@ pub use checked::{
 };
 pub use checked::{begun_publication_pause, checked_publication_update, checked_publish};
 pub use event_stream::{EventStream, Taken};
-pub use failure::{failed, invalid, maybe_applied, or_key, renamed, unreadable};
+pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};
 pub use guard::{guarded, panic_for_a_test};
 pub use health_check::{CheckRequest, health_check};

@@ -32,6 +32,11 @@ impl Client {
         }
     }
 
+    /// Whether the client is connected to etcd: [`ClientStatus::connected`], without collecting the rest of the status.
+    pub fn is_connected(&self) -> bool {
+        self.kv_client().transport().connected_since().0 && !self.tasks().is_closing()
+    }
+
     /// The metrics of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).
     /// Sends no request. Requests through [`Client::raw`] are not counted. [`ClientConfig::metric_label`](crate::ClientConfig::metric_label)
     /// adds constant labels.

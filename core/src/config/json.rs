@@ -14,6 +14,10 @@ pub(crate) fn write(root: &Map) -> String {
     serde_json::to_string(&represented_map(root)).unwrap_or_default()
 }
 
+pub(crate) fn write_value(value: &Value) -> String {
+    serde_json::to_string(&represented(value)).unwrap_or_default()
+}
+
 /// The float that a word stands for, in a map with the key `$float`.
 fn special(word: &str) -> Option<f64> {
     match word {

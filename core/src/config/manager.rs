@@ -4,7 +4,7 @@
 //! # Layout
 //! A file uses only files that are listed above it.
 //! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares values with
-//!   their defaults
+//!   their defaults; `flags`: reads values from command-line flags
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from them
 //! - `setup`, `shared_state`: the settings, and all that the following files share
 //! - `storage`: loads the sources, and saves; `last_accepted`: what a restarted program has accepted before
@@ -18,6 +18,7 @@ mod changes;
 mod engine;
 mod enums;
 mod environment;
+mod flags;
 mod kinds;
 mod last_accepted;
 mod layers;
@@ -32,6 +33,7 @@ mod typed_engine;
 mod typed_value;
 
 use std::error::Error as StdError;
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -49,6 +51,7 @@ use crate::error::{Error, Result};
 pub use self::candidate::Candidate;
 pub use self::changes::{Change, Changes};
 pub use self::engine::{Engine, Given};
+pub use self::flags::{Arguments, Flag, FlagOptions};
 pub use self::setup::{SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
 
@@ -57,7 +60,7 @@ pub use self::sources_watch::Watch;
 /// By default the configuration is stored in the YAML file `{path}/{name}.yaml`; [`source`](Self::source) stores it in
 /// etcd or elsewhere. Overlays are merged on top of this base: for example, a file per machine can be the base, with an
 /// overlay of values in etcd that apply to all machines. Each field has its value from the first of these that contains
-/// one: overrides, environment variables, overlays (the last one first), the base, the defaults.
+/// one: overrides, [flags](Self::parse_args), environment variables, overlays (the last one first), the base, the defaults.
 ///
 /// Names of fields match without regard to case, `_` and `-`. If nothing is stored yet, [`read`](Self::read) saves the
 /// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the one
@@ -100,6 +103,8 @@ pub struct Manager<T> {
     defaults: Arc<T>,
     validator: Option<Validator<T>>,
     engine: OnceLock<Result<Arc<TypedEngine<T>>>>,
+    /// The engine before the last change of the setup, whose flags still apply.
+    earlier: Option<Arc<TypedEngine<T>>>,
 }
 
 impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
@@ -107,7 +112,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// it. An empty name means `config`.
     pub fn new(name: &str, defaults: T) -> Self {
         let setup = Setup { name: name.to_owned(), ..Setup::default() };
-        Self { setup, defaults: Arc::new(defaults), validator: None, engine: OnceLock::new() }
+        Self { setup, defaults: Arc::new(defaults), validator: None, engine: OnceLock::new(), earlier: None }
     }
 
     /// Sets the directory of the file `{name}.yaml`. Default: the current directory.
@@ -182,8 +187,29 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     fn set_up(mut self, set: impl FnOnce(&mut Setup)) -> Self {
         set(&mut self.setup);
-        self.engine = OnceLock::new();
+        if let Some(Ok(earlier)) = self.engine.take() {
+            earlier.stop_watch();
+            self.earlier = Some(earlier);
+        }
         self
+    }
+
+    /// Takes the flags of the configuration out of command-line arguments. Returns the other arguments and a help text.
+    ///
+    /// Each value of the defaults has a flag, such as `--server.max-conns 10` or `--server.max-conns=10` for the field
+    /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. Lists and maps are written in YAML. Nothing
+    /// after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence over
+    /// everything but overrides. They are never written.
+    ///
+    /// # Errors
+    /// InvalidArgument with the name of the flag, if its value is missing or has another type than the default; no flag
+    /// is set then. InvalidArgument if `options` name a path that the defaults do not have.
+    pub fn parse_args<A: AsRef<OsStr>>(
+        &self,
+        args: impl IntoIterator<Item = A>,
+        options: &FlagOptions,
+    ) -> Result<Arguments<A>> {
+        self.engine()?.untyped().parse_args(args, options)
     }
 
     /// The configuration in force, or the defaults if none was read yet. Never waits.
@@ -250,7 +276,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     /// Calls `handler` with the old and the new configuration whenever the configuration in force changes. Handlers are
     /// called one at a time, on the task that has read or written the configuration, or on one that is already calling
-    /// handlers. They must return quickly. A panic in a handler is logged, and the other handlers are still called.
+    /// handlers. They must return quickly. After a panic in a handler, the other handlers are still called, and the
+    /// configuration stays in force. [`on_error`](Self::on_error) and [`last_error`](Self::last_error) report the panic.
     pub fn on_change(&self, handler: impl Fn(&T, &T) + Send + Sync + 'static) {
         if let Ok(engine) = self.engine() {
             engine.on_change(Arc::new(handler));
@@ -259,7 +286,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     /// Calls `handler` with each error that occurs while the configuration is watched: a source cannot be read, or a
     /// configuration was refused. It is not called for errors that [`read`](Self::read) and [`write`](Self::write)
-    /// return.
+    /// return. It is also called when a change handler has panicked.
     pub fn on_error(&self, handler: impl Fn(&Error) + Send + Sync + 'static) {
         if let Ok(engine) = self.engine() {
             engine.on_error(Arc::new(handler));
@@ -309,7 +336,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     }
 
     /// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
-    /// source has had no connection for some seconds. None otherwise.
+    /// source has had no connection for some seconds. Also the panic of a change handler, until another configuration
+    /// is in force. None otherwise.
     pub fn last_error(&self) -> Option<Error> {
         self.engine().map_or_else(Some, |engine| engine.untyped().last_error())
     }
@@ -327,6 +355,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
             let is_typed = !typed_value::is_generic_map::<T>();
             let setup = Setup { defaults, is_typed, variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
+            if let Some(earlier) = &self.earlier {
+                engine.inherit_flags(earlier.untyped());
+            }
             Ok(Arc::new(TypedEngine::new(engine, self.validator.clone())))
         };
         self.engine.get_or_init(begin).as_ref().map_err(Error::clone)

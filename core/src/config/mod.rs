@@ -30,14 +30,17 @@
 //! documents of one or several sources into a program's settings, and follows their changes.
 
 mod change;
+mod custom;
 mod de;
 mod document;
+mod duration;
 mod edit;
 mod etcd;
 mod file;
 mod flatten;
 mod json;
 mod letter_case;
+mod lookup;
 mod manager;
 mod path;
 mod ser;
@@ -49,16 +52,19 @@ mod yaml;
 pub use document::Document;
 pub use etcd::{ConfigSourceOptions, ConfigVersion, ConfigWatch, EtcdSource, HistoryOptions};
 pub use file::FileSource;
-pub use manager::{Manager, changed};
+pub use manager::{Arguments, FlagOptions, Manager, changed};
 pub use source::{ConfigChange, Source, SourceWatch};
 pub use value::{Map, Value};
 
 /// What the C and Python libraries and the command line use: above all, the manager without Rust types.
 #[doc(hidden)]
 pub mod engine {
+    pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
+    pub use super::duration::{format_duration, parse_duration};
     pub use super::edit::Edit;
     pub use super::etcd::{Editor, Nested, Recorded, Replaced};
-    pub use super::manager::{Candidate, Change, Changes, Engine, Given, SavedDefaults, Setup, Watch};
+    pub use super::lookup::{typed_at, value_at};
+    pub use super::manager::{Candidate, Change, Changes, Engine, Flag, Given, SavedDefaults, Setup, Watch};
     pub use super::written::{Variant, Written, WrittenMap};
     pub use crate::watch::Staleness;
 }

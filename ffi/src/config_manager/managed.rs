@@ -166,6 +166,12 @@ impl Managed {
         locked(&self.errors).subscribe()
     }
 
+    /// Passes an error to the error callbacks.
+    pub(crate) fn report(&self, error: Error) {
+        // Fails if nobody has subscribed. The log has the error in any case.
+        drop(locked(&self.errors).send(error));
+    }
+
     /// Ends the subscriptions and applies the defaults.
     pub(crate) fn reset(&self) {
         *locked(&self.errors) = broadcast::Sender::new(MAX_ERRORS);
@@ -327,8 +333,7 @@ impl Managed {
         let nobody = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
             if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Limit::Never, candidate)) {
-                // Fails if nobody has subscribed. The log has the error in any case.
-                drop(locked(&managed.errors).send(error));
+                managed.report(error);
             }
         };
         self.subscribe(op, candidates, nobody, call, give)

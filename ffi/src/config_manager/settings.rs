@@ -49,6 +49,7 @@ pub(super) fn read(
             -1 => SavedDefaults::None,
             _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
         },
+        required: Vec::new(),
         variants: Vec::new(),
         untagged: Vec::new(),
     };

@@ -3,29 +3,34 @@
 from __future__ import annotations
 
 import copy
+import inspect
 import os
+import weakref
 from collections.abc import Callable, Generator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _lifetime, _native
 from gocore_etcd._bytes import text
 from gocore_etcd._call import Call, nothing, same
-from gocore_etcd._calls.config_source import SourceBase
-from gocore_etcd._errors import ConflictError, EtcdError
+from gocore_etcd._custom_source import Served, describe, is_custom
+from gocore_etcd._errors import ConflictError, EtcdError, WrongContextError
 from gocore_etcd._events import Events
 from gocore_etcd._handlers import Subscription, decision, is_async
 from gocore_etcd._native import Document
-from gocore_etcd._plain import public
 from gocore_etcd._settings import Form, has_values, reason
 from gocore_etcd._threads import RLock
 from gocore_etcd._time import DEFAULT_LIMIT, Remaining, request_limit
 from gocore_etcd._variants import Variant, variants
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    import argparse
+    from collections.abc import Awaitable, Iterable
 
+    from gocore_etcd._calls.config_source import SourceBase
+    from gocore_etcd._custom_source import CustomSource
     from gocore_etcd._handlers import Runner
     from gocore_etcd._plain import Settings
     from gocore_etcd._time import Timeout
@@ -51,6 +56,8 @@ class InForce(Generic[T]):
 
     document: Document
     settings: T
+    is_complete: bool = True
+    """False for defaults that lack required values."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +77,7 @@ class _Setup:
     start_with_last_accepted: bool
     saved_defaults: Document | None
     """None if the defaults are not saved."""
+    required: list[list[str]]
     variants: list[Variant]
 
 
@@ -88,11 +96,11 @@ class ManagerBase(Generic[T]):
     def __init__(
         self,
         name: str,
-        defaults: T,
+        defaults: type[T] | T,
         *,
         path: str | os.PathLike[str] | None = None,
-        source: SourceBase | None = None,
-        overlays: Iterable[SourceBase] = (),
+        source: SourceBase | CustomSource | None = None,
+        overlays: Iterable[SourceBase | CustomSource] = (),
         overrides: Settings | Document | None = None,
         environment: bool = False,
         environment_prefix: str | None = None,
@@ -103,29 +111,33 @@ class ManagerBase(Generic[T]):
     ) -> None:
         if validate is not None and (not callable(validate) or is_async(validate)):
             raise TypeError("validate must be a plain function")
-        if isinstance(overlays, SourceBase):
+        if hasattr(overlays, "load"):
             raise TypeError("overlays must be a list of sources")
         # Keep the sources, because they keep their clients alive.
         self._sources = [source, *overlays]
         self._name = text(_OP, "name", name)
         self._validate = validate
-        self._form, self._defaults = Form(_OP, defaults), defaults
+        self._served: list[Served] = []
+        self._form: Form[T] = Form(_OP, defaults)
         setup = _Setup(
             name=name,
             path=os.fspath(path or ""),
             defaults=self._form.defaults,
-            source=None if source is None else _native_of("source", source),
-            overlays=[_native_of("overlays", overlay) for overlay in self._sources[1:]],
+            source=None if source is None else self._native_of("source", source),
+            overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
             overrides=overrides if isinstance(overrides, Document) else Document(overrides),
             environment=environment,
             environment_prefix=environment_prefix and text(_OP, "environment_prefix", environment_prefix),
             is_typed=self._form.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
-            saved_defaults=Document(public(defaults)) if save_defaults else None,
-            variants=variants(defaults),
+            saved_defaults=self._form.public_defaults() if save_defaults else None,
+            required=self._form.required,
+            variants=variants(self._form.initial),
         )
-        in_force = InForce(self._form.defaults, self._form.settings(self._form.defaults))
+        is_complete = not self._form.required
+        settings = self._form.settings(self._form.defaults) if is_complete else self._form.initial
+        in_force = InForce(self._form.defaults, settings, is_complete)
         _lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, in_force)
         # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
@@ -139,14 +151,38 @@ class ManagerBase(Generic[T]):
         ``copy.deepcopy``).
 
         A forked child sees the parent's last settings. To follow the sources there, create a new manager.
+
+        Raises:
+            WrongContextError: the class of the settings has required fields, and no settings were accepted yet.
+
         """
-        return self._in_force().settings
+        in_force = self._in_force()
+        if not in_force.is_complete:
+            why = "the settings have required fields, and none were read yet: call read() or start_watch() first"
+            raise WrongContextError(f"config.get: wrong context: {why}", op="config.get", key=self._name)
+        return in_force.settings
+
+    def add_arguments(self, parser: argparse.ArgumentParser) -> None:
+        """Add a flag for each field to a parser, such as ``--server.max-conns`` for ``server.max_conns``.
+
+        The flags that the parser finds take precedence over everything but ``overrides``, from the next :meth:`read`
+        on. They are never written, and are not in the parser's result. A boolean needs no value: ``--debug``,
+        ``--debug=false``. Lists and dicts are written in YAML.
+
+        The help has the description of each field (``metadata={"help": ...}``, or pydantic's ``description``) and its
+        default, unless that is a secret: a ``SecretStr``, a field with ``repr=False`` or ``metadata={"secret": True}``,
+        or one with a name such as ``password``.
+        """
+        from gocore_etcd._flags import add_flags  # noqa: PLC0415 - only programs with flags need argparse
+
+        add_flags(parser, self._native, self._form.descriptions(), self._form.secrets())
 
     @property
     def last_error(self) -> EtcdError | None:
         """Why the settings in force may not be the newest, or None.
 
         Newer ones were refused, a source cannot be read, or a watched source has had no connection for some seconds.
+        It is also the exception of a change handler, until other settings are in force.
         """
         error: EtcdError | None = self._native.last_error()
         return error
@@ -163,16 +199,20 @@ class ManagerBase(Generic[T]):
         """Call ``handler(old, new)`` whenever other settings come into force, no matter who has read or written them.
 
         The blocking API calls it on a daemon thread, asyncio in the running loop, where it may be ``async def``. The
-        calls come one at a time and in order. If a handler raises, the error is logged and other handlers are still
-        called. A slow handler gets several changes as one.
+        calls come one at a time and in order. If a handler raises, the settings stay in force and other handlers are
+        still called; the log, :meth:`on_error` and :attr:`last_error` report it. A slow handler gets several changes as
+        one. If the settings have required fields, the first ones are both ``old`` and ``new``.
         """
-        return self._subscribe("config.on_change", _native.config_changes, handler, _settings)
+        self._runner().check(handler)
+        reporting = partial(_call_reporting, handler, weakref.ref(self._native))
+        return self._subscribe("config.on_change", _native.config_changes, reporting, _settings)
 
     def on_error(self, handler: Callable[[EtcdError], object]) -> Subscription:
         """Call ``handler(error)`` for each problem that occurs while the sources are watched.
 
-        A problem is a source that cannot be read, or settings that were refused. The settings in force stay. The
-        handler is called like those of :meth:`on_change`, but not for errors that :meth:`read` and :meth:`write` raise.
+        A problem is a source that cannot be read, settings that were refused, or an exception in a change handler. The
+        settings in force stay. The handler is called like those of :meth:`on_change`, but not for errors that
+        :meth:`read` and :meth:`write` raise.
         """
         return self._subscribe("config.on_error", _native.config_problems, handler, _exception)
 
@@ -184,12 +224,19 @@ class ManagerBase(Generic[T]):
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
-        self._form.like = self._defaults
+        self._form.like = self._form.initial
         self._restore()
 
     def __repr__(self) -> str:
         kind = type(self)
         return f"<{kind.__module__}.{kind.__name__} {self._name!r}>"
+
+    def _native_of(self, argument: str, source: Any) -> _native.ConfigSource:
+        if not is_custom(argument, source):
+            native: _native.ConfigSource = source._native  # noqa: SLF001
+            return native
+        self._served.append(Served(source))
+        return self._served[-1].take_native()
 
     def _runner(self) -> Runner:
         """Give what runs its handlers."""
@@ -321,7 +368,8 @@ class ManagerBase(Generic[T]):
     def _restore(self) -> None:
         """Undo changes that the program has made to the settings object in force."""
         in_force = self._in_force()
-        in_force.settings = self._form.settings(in_force.document, in_force.settings)
+        if in_force.is_complete:
+            in_force.settings = self._form.settings(in_force.document, in_force.settings)
 
     def _subscribe(
         self,
@@ -337,16 +385,32 @@ class ManagerBase(Generic[T]):
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 
 
-def _native_of(argument: str, source: object) -> _native.ConfigSource:
-    if not isinstance(source, SourceBase):
-        found = type(source).__name__
-        raise TypeError(f"{argument}: {found} is no source: say client.config_source(...), or FileSource(...)")
-    return source._native  # noqa: SLF001
+def _call_reporting(
+    handler: Callable[[T, T], object], manager: weakref.ref[_native.ConfigManager], old: T, new: T
+) -> object:
+    """Call a change handler. What it raises is reported to the manager, and raised again for the log."""
+
+    @contextmanager
+    def reported() -> Generator[None, None, None]:
+        try:
+            yield
+        except Exception as error:
+            if (native := manager()) is not None:
+                native.handler_failed(describe(error))
+            raise
+
+    async def awaited(result: Awaitable[object]) -> None:
+        with reported():
+            await result
+
+    with reported():
+        result = handler(old, new)
+    return awaited(result) if inspect.isawaitable(result) else result
 
 
 def _settings(change: tuple[InForce[T], InForce[T]]) -> tuple[T, T]:
     old, new = change
-    return old.settings, new.settings
+    return (old if old.is_complete else new).settings, new.settings
 
 
 def _exception(problem: tuple[_native.Failure]) -> tuple[BaseException]:

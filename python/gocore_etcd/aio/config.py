@@ -8,10 +8,12 @@ settings.get().port
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd._calls.config import ManagerBase, changed
+from gocore_etcd._custom_source import CustomSource
 from gocore_etcd._errors import EtcdError
 from gocore_etcd._time import DEFAULT, Timeout
 
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
     from gocore_etcd._native import ConfigCandidate
     from gocore_etcd._plain import Settings
 
-__all__ = ["Manager", "changed"]
+__all__ = ["CustomSource", "Manager", "changed"]
 
 T = TypeVar("T", bound="Settings")
 R = TypeVar("R")
@@ -50,22 +52,27 @@ class Manager(ManagerBase[T]):
 
     async def read(self, *, timeout: Timeout = DEFAULT) -> T:
         """Read the settings, put them in force and return them, as :meth:`gocore_etcd.config.Manager.read`."""
-        return await _run(self._reading(timeout))
+        return await self._run(self._reading(timeout))
 
     async def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings and put them in force, as :meth:`gocore_etcd.config.Manager.write`.
 
         If cancelled, the settings may or may not be stored; they are not in force.
         """
-        await _run(self._writing(settings, timeout))
+        await self._run(self._writing(settings, timeout))
 
     async def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
         """Change the newest settings, as :meth:`gocore_etcd.config.Manager.update`. ``change`` is a plain function."""
-        return await _run(self._updating(change, timeout))
+        return await self._run(self._updating(change, timeout))
 
     async def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings and watch all sources, as :meth:`gocore_etcd.config.Manager.start_watch`."""
-        await _run(self._starting(timeout))
+        await self._run(self._starting(timeout))
+
+    async def _run(self, steps: Steps[R]) -> R:
+        for served in self._served:
+            served.loop = asyncio.get_running_loop()
+        return await _run(steps)
 
     def _runner(self) -> Runner:
         return IN_LOOP
@@ -73,7 +80,7 @@ class Manager(ManagerBase[T]):
     async def _follow(self, candidate: ConfigCandidate) -> None:
         # The handlers of `on_error` are told why settings were refused.
         with suppress(EtcdError):
-            await _run(self._deciding(candidate))
+            await self._run(self._deciding(candidate))
 
 
 async def _run(steps: Steps[R]) -> R:

@@ -32,6 +32,8 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
             under(function, "Ownership");
         }
         let given = function.parameters.iter().filter(|one| one.place_for().is_some_and(|of| of.ends_with('*')));
+        // The arguments of `main` stay the caller's.
+        let given = given.filter(|one| one.name != "argv");
         for Item { name, .. } in given {
             // The star of an output parameter was removed with those of the comment.
             let owned = under(function, "Ownership");

@@ -166,6 +166,32 @@ async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_en
 }
 
 #[tokio::test]
+async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy() {
+    let server = Server::plain().await;
+    let (directory, client) = (tempfile::tempdir().expect("a directory"), server.client().await);
+    let program = compile(&root().join("examples/c/service.c").to_string_lossy());
+    let help = Command::new(&program).args(["--server.port=1", "--help"]).output().expect("it runs").stdout;
+    assert!(String::from_utf8_lossy(&help).contains("the port to serve on (default: 8080)"));
+    let mut command = Command::new(program);
+    command.args(["--etcd", &server.endpoint(), "--server.port", "9000"]).current_dir(directory.path());
+    command.env("BILLING_CHECK_INTERVAL", "200ms");
+    let mut service = Agent::spawn_command(command);
+    assert_eq!(line(&mut service).await.as_deref(), Some("serving at 127.0.0.1:9000"));
+    let listed = async |count: usize| {
+        let is_so = async || {
+            let found = client.kv_client().get("/go-core/services/billing/127.0.0.1:9000", None).await.expect("get");
+            (found.kvs().len() == count).then_some(())
+        };
+        gocore_etcd_tests::eventually(SOON, "the list follows the check", is_so).await;
+    };
+    listed(1).await;
+    fs::write(directory.path().join("drain"), "").expect("written");
+    listed(0).await;
+    service.terminate();
+    assert!(service.wait(SOON).await.success());
+}
+
+#[tokio::test]
 async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_another_comes() {
     let flags = Command::new("pkg-config").args(["--cflags", "--libs", "grpc++"]).output();
     let Some(flags) = flags.ok().filter(|output| output.status.success() && has_cplusplus()) else {

@@ -30,7 +30,7 @@ impl Item {
     pub(crate) fn place_for(&self) -> Option<&str> {
         let of = self.of.strip_suffix('*')?.trim();
         let pointer = of.ends_with('*') && !of.contains("const");
-        (pointer || matches!(of, "int64_t" | "uint64_t" | "size_t")).then_some(of)
+        (pointer || matches!(of, "int64_t" | "uint64_t" | "size_t" | "double" | "bool")).then_some(of)
     }
 }
 

@@ -128,6 +128,7 @@ pub(crate) fn handling_memory() -> Vec<&'static str> {
             "config_source.cpp",
             "config_history.cpp",
             "config_manager.cpp",
+            "settings.cpp",
             "no_exceptions.cpp",
         ]);
     }
@@ -153,6 +154,11 @@ async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
 #[tokio::test]
 async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
     holds_in_cplusplus("cluster.cpp").await;
+}
+
+#[tokio::test]
+async fn settings_of_cplusplus_have_types_flags_and_sources_of_their_own() {
+    holds_in_cplusplus("settings.cpp").await;
 }
 
 #[tokio::test]

@@ -1,6 +1,8 @@
 //! The programs in the documents compile without a warning and do what they say.
 
-use gocore_etcd_tests::{Server, documents};
+use std::path::Path;
+
+use gocore_etcd_tests::{Server, documents, not_to_be_had};
 
 use crate::story::{compile, generated, has_cplusplus, run};
 
@@ -14,6 +16,10 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         let (programs, parts): (Vec<_>, Vec<_>) = documents::blocks(language).into_iter().partition(|block| block.runs);
         assert!(!programs.is_empty() && !parts.is_empty(), "{language}: the documents have both");
         for (number, program) in programs.into_iter().enumerate() {
+            if program.code.contains("<nlohmann/") && !Path::new("/usr/include/nlohmann/json.hpp").exists() {
+                not_to_be_had("the program with nlohmann/json", "there is no nlohmann-json3-dev");
+                continue;
+            }
             let (document, line) = program.place.rsplit_once(':').expect("with a line");
             // The endpoint comes from the environment, so that the compiled program can be used again.
             let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");

@@ -64,6 +64,9 @@ impl Walk {
     /// Declares the variable for a parameter, with a valid value.
     fn declared(&self, parameter: &Item, function: &Function) -> String {
         let Item { of, name } = parameter;
+        if let Some((_, declared)) = ARGUMENTS.iter().find(|(known, _)| known == name) {
+            return (*declared).to_owned();
+        }
         if let Some(place) = parameter.place_for() {
             let garbage = if place.ends_with('*') { format!("({place})&err_garbage") } else { "7".to_owned() };
             return format!("{place} o_{name} = {garbage};\n        {of} p_{name} = &o_{name};");
@@ -202,6 +205,14 @@ impl Walk {
             let has_length = function.parameters.iter().any(|other| other.name == format!("{name}_len"));
             if name == "err" || name == "user_data" {
                 continue;
+            } else if ARGUMENTS.iter().any(|(known, _)| known == name) {
+                let without = refused(name, format!("{variable} = NULL;"));
+                cases.push(if name == "flags_len" {
+                    refused("flags", format!("{variable} = (size_t)-1;"))
+                } else {
+                    without
+                });
+                continue;
             } else if of == "const char *const *" {
                 cases.extend(texts(name, &variable));
                 cases.push(refused(name, format!("{variable} = NULL;")));
@@ -253,7 +264,9 @@ impl Walk {
             Expected::Survived => format!("        ACCEPTED(1, {call});\n"),
             Expected::Unseen => format!("        CHECK({call} != GOCORE_ETCD_STATUS_INTERNAL);\n"),
         };
-        for (name, place) in inputs.iter().filter_map(|one| Some((&one.name, one.place_for()?))) {
+        for (name, place) in
+            inputs.iter().filter(|one| one.name != "argv").filter_map(|one| Some((&one.name, one.place_for()?)))
+        {
             if matches!(case.expected, Expected::Refused(_) | Expected::Status(_)) {
                 text += &format!("        CHECK(p_{name} == NULL || o_{name} == 0);\n");
             } else if let Some(handle) = place.strip_suffix(" *") {
@@ -306,6 +319,14 @@ fn texts(name: &str, variable: &str) -> Vec<Case> {
         refused(name, format!("{variable} = NULL; {variable}_len = 3;")),
     ]
 }
+
+/// The parameters of gocore_etcd_config_manager_parse_args, which are inputs and outputs at once, with valid values.
+const ARGUMENTS: [(&str, &str); 4] = [
+    ("argc", "int a_argc = 2, *p_argc = &a_argc;"),
+    ("argv", "char a_arg[] = \"--other\", *a_argv[] = {a_arg, a_arg, NULL}, **p_argv = a_argv;"),
+    ("flags", "const gocore_etcd_config_flag a_flag = {\"misuse\", NULL, 0, 0}, *p_flags = &a_flag;"),
+    ("flags_len", "size_t p_flags_len = 1;"),
+];
 
 /// Fields that are only checked under a condition: the struct, the field, and the statement that fulfils the condition.
 const CONTEXTS: [(&str, &str, &str); 3] = [

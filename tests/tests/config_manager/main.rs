@@ -6,6 +6,7 @@ mod bridge;
 mod enums;
 mod etcd;
 mod files;
+mod flags;
 mod manager;
 mod place;
 mod story;

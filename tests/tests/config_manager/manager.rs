@@ -203,8 +203,11 @@ async fn handlers_are_called_in_order_and_one_that_panics_or_writes_disturbs_no_
     let told = Told::by(&manager);
     let log = Log::begin("gocore_etcd_core=warn");
     manager.write(settings("a", 2)).await.expect("write");
-    assert_eq!(told.next().await, "1 -> 2");
-    assert_eq!(told.next().await, "2 -> 3");
+    for change in ["1 -> 2", "2 -> 3"] {
+        assert!(told.next().await.contains("it panicked: a bug in the program"));
+        assert_eq!(told.next().await, change);
+    }
+    assert!(manager.last_error().is_some_and(|error| error.to_string().contains("a bug in the program")));
     assert!(log.text().contains("a handler of the configuration panicked"));
     manager.write(settings("a", 3)).await.expect("write");
     told.nothing_more();

@@ -10,8 +10,10 @@ use super::layers::{Generation, Layers};
 use super::merge::with_known_names;
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::source_state::SourceState;
+use super::{environment, flags};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
+use crate::config::lookup::value_at;
 use crate::config::value::Map;
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
@@ -151,6 +153,22 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         Self { replaces: Some((error, age)), ..next }.checked()
     }
 
+    /// Names each required value that is missing, and where it can be set.
+    fn missing(&self) -> String {
+        let settings = self.shared.settings();
+        let has_flags = self.shared.layers().has_flags();
+        let missing = settings.required.iter().filter(|path| value_at(&self.document, &path.join(".")).is_err());
+        let describe = |path: &Vec<String>| {
+            let sources = settings.sources.iter().map(|source| format!("in {}", source.name()));
+            let variable = settings.environment.as_ref().map(|prefix| environment::name_of(prefix, path));
+            let variable = variable.map(|name| format!("in the environment variable {name}"));
+            let flag = has_flags.then(|| format!("with the flag {}", flags::name_of(path)));
+            let places: Vec<_> = sources.chain(variable).chain(flag).collect();
+            format!("; {} is required: set it {}", path.join("."), places.join(" or "))
+        };
+        missing.map(describe).collect()
+    }
+
     /// Refuses the configuration. The one in force stays, and the log reports the reason. So does
     /// [`Engine::last_error`], unless the candidate comes from [`Engine::write`]: then the stored configuration is still in
     /// force. Returns the error for the caller of `read` or `write`.
@@ -167,14 +185,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => (READ, ErrorKind::Malformed),
         };
         let why = why.into();
-        let variables = self.shared.layers().variables_named_in(&why.to_string()).join(", ");
-        let (kind, detail) = match variables.as_str() {
-            "" => (kind, "the configuration was refused".to_owned()),
-            names => (
-                ErrorKind::InvalidArgument,
-                format!("the configuration was refused, because of the environment variable {names}"),
-            ),
-        };
+        let blamed = self.shared.layers().blamed_by(&why.to_string());
+        let kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
+        let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
+        let detail = format!("the configuration was refused{cause}{}", self.missing());
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
         tracing::warn!(%error, "the configuration in force stays");
         let mut layers = self.shared.layers();

@@ -4,11 +4,13 @@
 //! The caller converts it to its own type, validates it, and accepts or refuses it, on any thread and at any time. The
 //! engine never waits for the caller.
 
+use std::ffi::OsStr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::candidate::Candidate;
 use super::changes::Changes;
+use super::flags::{self, Arguments, Flag, FlagOptions};
 use super::kinds::has_field;
 use super::setup::{SavedDefaults, Settings, Setup};
 use super::shared_state::{InForce, READ, SharedState, WRITE};
@@ -40,6 +42,11 @@ impl<V> Given<V> {
     pub fn value(&self) -> &V {
         &self.0.value
     }
+
+    /// The same as a document.
+    pub fn document(&self) -> Document {
+        Document::new(self.0.document.clone())
+    }
 }
 
 impl<V> Clone for Engine<V> {
@@ -64,6 +71,59 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// The configuration in force: the last accepted one, or the defaults. Never waits.
     pub fn get(&self) -> V {
         self.0.value()
+    }
+
+    /// The command-line flags of the configuration.
+    ///
+    /// # Errors
+    /// InvalidArgument if `options` name a path that does not exist.
+    pub fn flags(&self, options: &FlagOptions) -> Result<Vec<Flag>> {
+        let flags = flags::all(&self.settings().fields, &self.settings().required, options)?;
+        self.0.layers().flags();
+        Ok(flags)
+    }
+
+    /// Sets the value of a flag, for all later candidates.
+    ///
+    /// # Errors
+    /// InvalidArgument if it does not have the type of the default.
+    pub fn set_flag(&self, flag: &Flag, value: &str) -> Result<()> {
+        let value = flag.value(value)?;
+        self.0.layers().flags().insert(&flag.path, &flag.name, value);
+        Ok(())
+    }
+
+    /// Sets the flags that are among `args`.
+    ///
+    /// # Errors
+    /// Those of [`Engine::flags`] and [`Engine::set_flag`]. No flag is set then.
+    pub fn parse_args<A: AsRef<OsStr>>(
+        &self,
+        args: impl IntoIterator<Item = A>,
+        options: &FlagOptions,
+    ) -> Result<Arguments<A>> {
+        let flags = self.flags(options)?;
+        let (given, rest) = flags::split(&flags, args)?;
+        let mut layers = self.0.layers();
+        given.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
+        Ok(Arguments { rest, help: flags::help(&flags) })
+    }
+
+    /// Takes over the flags of the engine that this one replaces.
+    pub(super) fn inherit_flags(&self, earlier: &Self) {
+        let mut earlier = earlier.0.layers();
+        if earlier.has_flags() {
+            *self.0.layers().flags() = earlier.flags().clone();
+        }
+    }
+
+    /// Records that a change handler has failed. [`Engine::last_error`] returns the error until another configuration is in
+    /// force. Returns it for the error handlers.
+    pub fn handler_failed(&self, why: &str) -> Error {
+        let error = Error::new(ErrorKind::Internal, "config.on_change").with_key(&self.settings().name);
+        let error = error.with_detail(format!("a change handler of the program has failed: {why}"));
+        self.0.layers().handler_failed(error.clone());
+        error
     }
 
     /// Loads all sources. If nothing is stored in the base, saves the defaults; if that fails, they apply anyway, and

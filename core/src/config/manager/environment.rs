@@ -14,8 +14,8 @@ use crate::config::written::{Written, WrittenMap};
 use crate::config::yaml;
 use crate::error::{Error, Result};
 
-/// The values of environment variables.
-#[derive(Debug, Default, PartialEq)]
+/// The values of environment variables, or of command-line flags.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Environment {
     pub(super) values: WrittenMap,
     /// The normalized path of each value, and its variable.
@@ -23,6 +23,16 @@ pub(super) struct Environment {
 }
 
 impl Environment {
+    /// Sets the value at a path, which the flag `name` has given.
+    pub(super) fn insert(&mut self, path: &[String], name: &str, value: Written) {
+        let nest = |value, key: &String| Written::map([(key.clone(), value)].into());
+        if let Written::Map(map) = path.iter().rev().fold(value, nest) {
+            merge_into(&mut self.values, map);
+        }
+        self.variables.retain(|(_, other)| other != name);
+        self.variables.push((fold(&path.join(".")), name.to_owned()));
+    }
+
     /// The variables whose values a text complains about. It begins with the path of a value, and may name others after a
     /// semicolon: `server.port: expected u16, found text; mode: …`.
     pub(super) fn named_in(&self, why: &str) -> Vec<&str> {
@@ -64,6 +74,11 @@ pub(super) fn unknown(prefix: &str, defaults: &Map, set: impl Iterator<Item = St
     let is_unknown =
         |name: &String| name.strip_prefix(&start).is_some_and(|rest| !is_service(rest)) && !known.contains(name);
     set.filter(|_| !start.is_empty()).filter(is_unknown).collect()
+}
+
+/// The first name of the variable for the value at a path.
+pub(super) fn name_of(prefix: &str, path: &[String]) -> String {
+    start(prefix) + &path.join("_").replace(['.', '-'], "_").to_uppercase()
 }
 
 /// How the names of all variables begin. Many libraries want the underscore in the prefix, so it is accepted there.
@@ -125,7 +140,7 @@ impl Reader<'_> {
 }
 
 /// Separates the words of a name in camel case: `maxConns` is `max_Conns`, and `HTTPPort` is `HTTP_Port`.
-fn in_words(key: &str) -> String {
+pub(super) fn in_words(key: &str) -> String {
     let mut name = String::new();
     let mut before = '_';
     let mut rest = key.chars().peekable();
@@ -142,7 +157,7 @@ fn in_words(key: &str) -> String {
 
 /// Converts text to the type of the default. A null default does not determine a type, so the text is kept; it can be
 /// converted to any type later.
-fn parse(text: &str, default: &Value) -> Result<Written, &'static str> {
+pub(super) fn parse(text: &str, default: &Value) -> Result<Written, &'static str> {
     let node = Node::from(text);
     let value = match default {
         Value::Bool(_) => bool::deserialize(node).map(Value::from).map_err(|_| "must be true or false")?,

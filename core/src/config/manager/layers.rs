@@ -31,6 +31,8 @@ pub(super) struct Layers {
     /// The base, followed by the overlays.
     sources: Vec<SourceState>,
     environment: Environment,
+    /// None unless the program has asked for flags.
+    flags: Option<Environment>,
     problems: Problems,
     /// While the last accepted configuration from before a restart is in force: when it was read, and how old it was then.
     last_accepted: Option<(BootTime, Duration)>,
@@ -44,10 +46,10 @@ impl Layers {
         Self { sources: (0..sources).map(|_| SourceState::default()).collect(), ..Self::default() }
     }
 
-    /// Forgets everything. Returns the generation of the defaults, which apply now.
+    /// Forgets everything but the flags. Returns the generation of the defaults, which apply now.
     pub(super) fn reset(&mut self) -> Generation {
         let generation = Generation { epoch: self.epoch() + 1, number: self.generation.number + 1 };
-        *self = Self { generation, ..Self::new(self.sources.len()) };
+        *self = Self { generation, flags: std::mem::take(&mut self.flags), ..Self::new(self.sources.len()) };
         generation
     }
 
@@ -153,6 +155,15 @@ impl Layers {
         self.last_accepted = None;
     }
 
+    pub(super) fn handler_failed(&mut self, error: Error) {
+        self.problems.add(Problem::Handler, error);
+    }
+
+    /// Records that another configuration is in force, for which the handlers run again.
+    pub(super) fn forget_handler_failure(&mut self) {
+        self.problems.remove(Problem::Handler);
+    }
+
     pub(super) fn last_problem(&self) -> Option<Error> {
         self.problems.last()
     }
@@ -167,9 +178,22 @@ impl Layers {
         self.environment = environment;
     }
 
-    /// The environment variables whose values a text complains about.
-    pub(super) fn variables_named_in(&self, why: &str) -> Vec<&str> {
-        self.environment.named_in(why)
+    /// The values of the flags. The program has flags from now on.
+    pub(super) fn flags(&mut self) -> &mut Environment {
+        self.flags.get_or_insert_default()
+    }
+
+    pub(super) fn has_flags(&self) -> bool {
+        self.flags.is_some()
+    }
+
+    /// The flags, or else the environment variables, whose values a reason for a refusal complains about.
+    pub(super) fn blamed_by(&self, why: &str) -> Option<String> {
+        let flags = self.flags.iter().map(|flags| ("flag", flags));
+        flags.chain([("environment variable", &self.environment)]).find_map(|(kind, values)| {
+            let names = values.named_in(why);
+            (!names.is_empty()).then(|| format!("the {kind} {}", names.join(", ")))
+        })
     }
 
     /// How old the configuration in force may be: for how long a newer one may exist that was not read or was refused.
@@ -201,6 +225,7 @@ impl Layers {
 
     fn above_base<'a>(&'a self, overrides: &'a WrittenMap) -> impl Iterator<Item = &'a WrittenMap> {
         let overlays = self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref);
-        overlays.chain([&self.environment.values, overrides])
+        let typed = [&self.environment].into_iter().chain(&self.flags).map(|layer| &layer.values);
+        overlays.chain(typed).chain([overrides])
     }
 }

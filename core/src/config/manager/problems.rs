@@ -15,6 +15,8 @@ pub(super) enum Problem {
     Source(usize),
     /// The last candidate was refused.
     Refusal,
+    /// A change handler has failed for the configuration in force.
+    Handler,
 }
 
 impl Problems {
@@ -33,9 +35,9 @@ impl Problems {
         self.0.last().map(|(_, error, _)| error.clone())
     }
 
-    /// For how long each problem has existed.
+    /// For how long each problem has existed that keeps a newer configuration from being in force.
     pub(super) fn ages(&self) -> impl Iterator<Item = Duration> {
-        self.0.iter().map(|(.., since)| since.elapsed())
+        self.0.iter().filter(|(problem, ..)| *problem != Problem::Handler).map(|(.., since)| since.elapsed())
     }
 }
 

@@ -4,11 +4,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::kinds::{self, Mismatches};
+use super::merge::merge_into;
 use crate::config::document::Document;
 use crate::config::file::FileSource;
 use crate::config::flatten::check;
 use crate::config::source::{Source, name_or_default};
-use crate::config::written::{Variant, WrittenMap};
+use crate::config::value::{Map, Value};
+use crate::config::written::{Variant, Written, WrittenMap};
 use crate::error::Result;
 
 /// The settings of a manager.
@@ -32,6 +34,8 @@ pub struct Setup {
     pub environment_prefix: Option<String>,
     /// What is saved if nothing is stored. None means the defaults.
     pub saved_defaults: SavedDefaults,
+    /// The paths of the values that have no default. Environment variables and flags can set them too.
+    pub required: Vec<Vec<String>>,
     /// The maps of the defaults that are variants of a union, with their paths.
     pub variants: Vec<(Vec<String>, Variant)>,
     /// The paths of the maps of the defaults that are variants of a union, but do not differ from others in one value.
@@ -62,6 +66,9 @@ pub enum SavedDefaults {
 pub(super) struct Settings {
     pub(super) name: String,
     pub(super) defaults: Document,
+    pub(super) required: Vec<Vec<String>>,
+    /// The defaults, and null for each required value: what environment variables and flags can set.
+    pub(super) fields: Map,
     pub(super) saved_defaults: SavedDefaults,
     /// The base, followed by the overlays.
     pub(super) sources: Vec<Arc<dyn Source>>,
@@ -93,10 +100,19 @@ impl Settings {
         for (path, variant) in setup.variants {
             defaults.mark(&path, variant);
         }
+        let mut fields = defaults.clone();
+        for path in &setup.required {
+            let nest = |value, key: &String| Written::map([(key.clone(), value)].into());
+            if let Written::Map(required) = path.iter().rev().fold((&Value::Null).into(), nest) {
+                merge_into(&mut fields, required);
+            }
+        }
         let sources = [base].into_iter().chain(setup.overlays);
         Ok(Self {
             name: name.to_owned(),
             defaults: Document::from_written(defaults),
+            required: setup.required,
+            fields: fields.values(),
             saved_defaults: setup.saved_defaults,
             sources: sources.map(|source| source.managed().unwrap_or(source)).collect(),
             is_file,

@@ -114,6 +114,9 @@ impl<V: Clone> SharedState<V> {
         let (new, old) = (accepted.generation, self.in_force.load().generation);
         if new.epoch == old.epoch && new.number > old.number {
             layers.forget_refusal();
+            if accepted.document != self.in_force.load().document {
+                layers.forget_handler_failure();
+            }
             self.in_force.store(Arc::new(accepted));
             self.updates.send_replace(());
         }

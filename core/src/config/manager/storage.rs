@@ -33,12 +33,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     pub(super) fn load_environment(&self) -> Result<()> {
         let settings = self.settings();
         let Some(prefix) = &settings.environment else { return Ok(()) };
-        let found = environment::read(prefix, settings.defaults.nested(), &|name| std::env::var_os(name))?;
+        let found = environment::read(prefix, &settings.fields, &|name| std::env::var_os(name))?;
         let mut layers = self.layers();
         layers.set_environment(found);
         if !layers.has_read() {
             let set = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-            let variables = environment::unknown(prefix, settings.defaults.nested(), set);
+            let variables = environment::unknown(prefix, &settings.fields, set);
             if !variables.is_empty() {
                 tracing::warn!(
                     ?variables,

@@ -132,7 +132,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
             while let Some(change) = changes.try_next() {
                 let handlers = locked(&self.handlers).change.clone();
                 for handler in handlers {
-                    call(|| handler(&change.old, &change.new));
+                    if let Some(message) = call(|| handler(&change.old, &change.new)) {
+                        self.report(&self.engine.handler_failed(&format!("it panicked: {message}")));
+                    }
                 }
             }
             let mut idle = locked(&self.changes);
@@ -191,8 +193,10 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 }
 
-fn call(handler: impl FnOnce()) {
-    if catch_unwind(AssertUnwindSafe(handler)).is_err() {
-        tracing::error!("a handler of the configuration panicked; the others are called all the same");
-    }
+/// Returns the message of the handler's panic, if there is one.
+fn call(handler: impl FnOnce()) -> Option<String> {
+    let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
+    tracing::error!("a handler of the configuration panicked; the others are called all the same");
+    let message = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+    Some(message.unwrap_or("no message").to_owned())
 }

@@ -284,9 +284,30 @@ static inline gocore_etcd_config_manager *a_config_manager(gocore_etcd_client *c
     gocore_etcd_config_source *source = a_config_source(client);
     gocore_etcd_config_manager *manager;
     settings.source = source;
+    settings.defaults = "{\"misuse\": 1}";
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
     gocore_etcd_config_source_free(source);
     return manager;
+}
+
+static inline gocore_etcd_config_snapshot *a_config_snapshot(gocore_etcd_client *client)
+{
+    gocore_etcd_config_snapshot *snapshot;
+    (void)client;
+    EXPECT(OK, gocore_etcd_config_snapshot_parse("{\"misuse/text\": 1}", &snapshot, &err));
+    return snapshot;
+}
+
+static inline int32_t load_nothing(void *user_data, gocore_etcd_config_draft *draft, char *why, size_t why_len)
+{
+    (void)user_data, (void)draft, (void)why, (void)why_len;
+    return GOCORE_ETCD_STATUS_OK;
+}
+
+static inline void right_config_custom_source(gocore_etcd_config_custom_source *custom, char **argv)
+{
+    (void)argv;
+    custom->load = load_nothing;
 }
 
 static inline gocore_etcd_cancel_token *a_cancel_token(gocore_etcd_client *client)

@@ -227,6 +227,15 @@ static void every_guard_must_hold(const etcd::Client &client)
     }
 }
 
+static void a_transaction_may_outlive_its_guard(const etcd::Client &client)
+{
+    etcd::Txn plan;
+    plan.guarded_by(client.lock("txn/gone")).then(etcd::Op::put("/txn/late", "v"));
+    // The next lock may have the address of the first.
+    const auto next = client.lock("txn/gone");
+    CHECK(thrown_by([&] { client.kv().commit(plan); }) == GOCORE_ETCD_STATUS_LOST && !client.kv().get("/txn/late"));
+}
+
 static void a_prefix_may_end_with_a_zero_byte(const etcd::Kv kv)
 {
     const std::string first("\1\0", 2), second("\2\0", 2);
@@ -288,6 +297,7 @@ int main(int, char **argv)
     removed(client.kv());
     guarded(client);
     every_guard_must_hold(client);
+    a_transaction_may_outlive_its_guard(client);
     a_prefix_may_end_with_a_zero_byte(client.kv());
     guarded_by_nothing(client);
     refused(client.kv());

@@ -1,0 +1,241 @@
+//! A source that a program in C, C++ or Python implements.
+//!
+//! The runtime never calls into another language. So each load and each save is a [`SourceRequest`], which that language
+//! takes from a stream on a thread of its own, and answers.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, FutureExt, pending};
+use futures_util::stream::{self, BoxStream, Stream, StreamExt};
+use tokio::sync::{mpsc, oneshot, watch};
+
+use super::document::Document;
+use super::source::{ConfigChange, Source, SourceWatch, changed_paths};
+use crate::error::{Error, ErrorKind, Result};
+use crate::time::Deadline;
+
+/// How long a request may take by default. A program must be able to start while an overlay hangs.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many requests may wait for the program.
+const MAX_QUEUED_REQUESTS: usize = 16;
+
+/// The settings of a [`CustomSource`].
+#[derive(Clone, Default)]
+pub struct CustomSourceOptions {
+    /// The name in errors and logs.
+    pub name: String,
+    /// Whether the program can save.
+    pub is_writable: bool,
+    /// How long a request may take. Zero is the default.
+    pub timeout: Duration,
+    /// How often a watch loads the document again. Zero is never.
+    pub poll_interval: Duration,
+    /// A source whose changes make a watch load the document again. Without it and without polling, there is no watch.
+    pub trigger: Option<Arc<dyn Source>>,
+}
+
+/// A source whose requests the program answers. Clones share it.
+#[derive(Clone)]
+pub struct CustomSource(Arc<Inner>);
+
+struct Inner {
+    options: CustomSourceOptions,
+    requests: mpsc::Sender<SourceRequest>,
+    notifier: SourceNotifier,
+    /// How often the document was loaded or saved outside of watches.
+    uses: AtomicU64,
+}
+
+/// Makes the watches of a source load the document now. It does not keep the source alive.
+#[derive(Clone, Default)]
+pub struct SourceNotifier(watch::Sender<()>);
+
+impl SourceNotifier {
+    /// Never waits.
+    pub fn notify(&self) {
+        self.0.send_replace(());
+    }
+}
+
+/// A load or a save that waits for the program.
+pub struct SourceRequest {
+    document: Option<Document>,
+    reply: oneshot::Sender<Result<Document>>,
+}
+
+impl SourceRequest {
+    /// The document to save. None for a load.
+    pub fn document(&self) -> Option<&Document> {
+        self.document.as_ref()
+    }
+
+    /// Whether its caller has given up, so that it must not begin any more.
+    pub fn is_abandoned(&self) -> bool {
+        self.reply.is_closed()
+    }
+
+    /// Answers with the loaded document, with any document after a save, or with the kind of the failure and its reason.
+    pub fn reply(self, result: Result<Document, (ErrorKind, String)>) {
+        let op = op_of(self.document.as_ref());
+        let result = result.map_err(|(kind, why)| {
+            // Closed would end the watches.
+            let kind = if kind == ErrorKind::Closed { ErrorKind::Unavailable } else { kind };
+            if why.is_empty() { Error::new(kind, op) } else { Error::new(kind, op).with_detail(why) }
+        });
+        if let Err(Err(error)) = self.reply.send(result) {
+            tracing::debug!(%error, "a source has failed after its caller had given up");
+        }
+    }
+}
+
+fn op_of(saved: Option<&Document>) -> &'static str {
+    if saved.is_some() { "config.save" } else { "config.load" }
+}
+
+impl CustomSource {
+    /// The source and its requests. They end when the source, its clones and its watches are dropped.
+    pub fn new(mut options: CustomSourceOptions) -> (Self, impl Stream<Item = Result<SourceRequest>> + Send + use<>) {
+        if options.timeout.is_zero() {
+            options.timeout = DEFAULT_TIMEOUT;
+        }
+        let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
+        let inner = Inner { options, requests, notifier: SourceNotifier::default(), uses: AtomicU64::new(0) };
+        (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
+    }
+
+    /// For the program, when it knows that the document has changed.
+    pub fn notifier(&self) -> &SourceNotifier {
+        &self.0.notifier
+    }
+
+    /// Loads, or saves `document`.
+    async fn ask(&self, document: Option<Document>) -> Result<Document> {
+        let (op, saves) = (op_of(document.as_ref()), document.is_some());
+        let (reply, replied) = oneshot::channel();
+        let asking = async {
+            self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
+            replied.await.ok()
+        };
+        let answer = match Deadline::after(self.0.options.timeout).limit(asking).await {
+            Ok(Some(answer)) => answer,
+            Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
+            Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
+        };
+        // The manager would take a revision for the promise of conditional saves.
+        answer.map(|document| document.with_revision(0)).map_err(|error| {
+            let maybe_applied = saves && error.is_retryable();
+            error.with_key(self.name()).with_maybe_applied(maybe_applied)
+        })
+    }
+
+    async fn ask_outside_of_watches(&self, document: Option<Document>) -> Result<Document> {
+        let answer = self.ask(document).await;
+        self.0.uses.fetch_add(1, Ordering::Relaxed);
+        answer
+    }
+}
+
+impl Source for CustomSource {
+    fn name(&self) -> &str {
+        &self.0.options.name
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        self.ask_outside_of_watches(None).boxed()
+    }
+
+    fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
+        async {
+            if !self.0.options.is_writable {
+                return Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name()));
+            }
+            self.ask_outside_of_watches(Some(document.clone())).await.map(|_| 0)
+        }
+        .boxed()
+    }
+
+    fn watch(&self) -> Result<Box<dyn SourceWatch>> {
+        let trigger = self.0.options.trigger.as_ref().map(|source| source.watch()).transpose()?;
+        if trigger.is_none() && self.0.options.poll_interval.is_zero() {
+            let error = Error::new(ErrorKind::Unsupported, "config.watch").with_key(self.name());
+            return Err(error.with_detail("this source cannot be watched, because it has no poll interval"));
+        }
+        let notified = self.0.notifier.0.subscribe();
+        let poller = Poller { source: self.clone(), trigger, notified, reported: None, values: Document::default() };
+        let changes = stream::unfold(poller, |mut poller| async { Some((poller.next().await, poller)) });
+        Ok(Box::new(CustomWatch(changes.boxed())))
+    }
+}
+
+/// A stream, so that a load in flight is not lost when a call of `next` is cancelled.
+struct CustomWatch(BoxStream<'static, Result<ConfigChange>>);
+
+impl SourceWatch for CustomWatch {
+    fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>> {
+        async { self.0.next().await.unwrap_or_else(|| Err(Error::closed("config.watch"))) }.boxed()
+    }
+}
+
+/// What a load has found: a document, none, or the message of an error.
+type Outcome = Result<Option<Document>, String>;
+
+struct Poller {
+    source: CustomSource,
+    trigger: Option<Box<dyn SourceWatch>>,
+    notified: watch::Receiver<()>,
+    /// What was reported last, and the number of other uses of the source before it. After another use, the consumer may
+    /// know a different document, so the same outcome is reported again.
+    reported: Option<(Outcome, u64)>,
+    /// The last document that was reported.
+    values: Document,
+}
+
+impl Poller {
+    async fn next(&mut self) -> Result<ConfigChange> {
+        loop {
+            if self.reported.is_some() {
+                self.wait_until_due().await;
+            }
+            let uses = self.source.0.uses.load(Ordering::Relaxed);
+            let loaded = match self.source.ask(None).await {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+                loaded => loaded.map(Some),
+            };
+            let outcome = Some((loaded.clone().map_err(|error| error.to_string()), uses));
+            if outcome == self.reported {
+                continue;
+            }
+            self.reported = outcome;
+            let document = loaded?;
+            let before = std::mem::replace(&mut self.values, document.clone().unwrap_or_default());
+            let changed = changed_paths(&before.flat(), &self.values.flat());
+            return Ok(ConfigChange { document, revision: 0, changed });
+        }
+    }
+
+    async fn wait_until_due(&mut self) {
+        let interval = self.source.0.options.poll_interval;
+        let next_poll = if interval.is_zero() { Deadline::NEVER } else { Deadline::after(interval) };
+        let triggered = async {
+            // After an error too: the program may be able to read what the trigger cannot.
+            match &mut self.trigger {
+                Some(trigger) => trigger.next().await.is_err_and(|error| error.kind() == ErrorKind::Closed),
+                None => pending().await,
+            }
+        };
+        let is_trigger_closed = tokio::select! {
+            is_closed = triggered => is_closed,
+            () = next_poll.passed() => false,
+            _ = self.notified.changed() => false,
+        };
+        if is_trigger_closed {
+            self.trigger = None;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,56 @@
+//! Reads single values of a document by their path, for programs without a type for the whole of it.
+
+use serde::de::DeserializeOwned;
+
+use super::de::Node;
+use super::document::Document;
+use super::letter_case::fold;
+use super::value::Value;
+use super::written::Written;
+use crate::error::{Error, ErrorKind, Result};
+
+const OP: &str = "config.get";
+
+/// The value at a path such as `servers.0.max_conns`. Names match without regard to case, `_` and `-`, and an exact match
+/// wins. A number selects an item of a list.
+///
+/// # Errors
+/// NotFound if there is no such value, or if it is null.
+pub fn value_at<'a>(document: &'a Document, path: &str) -> Result<&'a Value> {
+    let found = in_map(document.nested(), path).filter(|value| !value.is_null());
+    found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
+}
+
+/// The same value, converted by the rules of [`Document::to`].
+///
+/// # Errors
+/// Those of [`value_at`]. Malformed if the value does not fit the type; the error does not contain the value.
+pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<T> {
+    let written = Written::from(value_at(document, path)?);
+    let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
+    T::deserialize(Node::from(&written)).map_err(|error| malformed(error.to_string()))
+}
+
+fn in_map<'a>(map: &'a super::value::Map, path: &str) -> Option<&'a Value> {
+    // Names may contain dots, so the name may end at each of them.
+    let splits = path.match_indices('.').map(|(at, _)| (&path[..at], Some(&path[at + 1..])));
+    [(path, None)].into_iter().chain(splits).find_map(|(name, rest)| {
+        let similar = || {
+            let name = fold(name);
+            map.iter().find_map(|(key, value)| (fold(key) == name).then_some(value))
+        };
+        below(map.get(name).or_else(similar)?, rest)
+    })
+}
+
+fn below<'a>(value: &'a Value, path: Option<&str>) -> Option<&'a Value> {
+    match (value, path) {
+        (_, None) => Some(value),
+        (Value::Map(map), Some(path)) => in_map(map, path),
+        (Value::List(items), Some(path)) => {
+            let (index, rest) = path.split_once('.').map_or((path, None), |(index, rest)| (index, Some(rest)));
+            below(items.get(index.parse::<usize>().ok()?)?, rest)
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,207 @@
+//! Command-line flags for the values of a configuration, as the manager of the Go package makes them. No I/O.
+
+use std::ffi::OsStr;
+use std::fmt::Write;
+
+use super::environment::{in_words, parse};
+use crate::config::json;
+use crate::config::letter_case::fold;
+use crate::config::value::{Map, Value};
+use crate::config::written::Written;
+use crate::error::{Error, Result};
+
+const OP: &str = "config.flags";
+
+/// Values whose path contains one of these, or ends with `key`, are taken for secrets.
+const SECRET_WORDS: [&str; 8] = ["pass", "pwd", "secret", "token", "credential", "private", "auth", "dsn"];
+
+/// What the help text says about the flags of a [`Manager`](super::Manager).
+#[derive(Clone, Debug, Default)]
+pub struct FlagOptions {
+    descriptions: Vec<(String, String)>,
+    secrets: Vec<String>,
+}
+
+impl FlagOptions {
+    /// No descriptions, and only those secrets that are recognized by their names.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Describes the value at a path such as `server.max_conns`.
+    pub fn describe(mut self, path: &str, description: &str) -> Self {
+        self.descriptions.push((path.to_owned(), description.to_owned()));
+        self
+    }
+
+    /// Hides the default of the value at a path, or of all values below it. That also happens without this if the path
+    /// contains a word such as `password`, `secret` or `token`, or ends with `key`, and for URLs with a user or a query.
+    pub fn secret(mut self, path: &str) -> Self {
+        self.secrets.push(path.to_owned());
+        self
+    }
+}
+
+/// The result of [`Manager::parse_args`](super::Manager::parse_args).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Arguments<A> {
+    /// The arguments that are not flags of the configuration, in their order. `--help` is one of them.
+    pub rest: Vec<A>,
+    /// One line for each flag, with its description and its default.
+    pub help: String,
+}
+
+/// The flag of one value.
+#[derive(Clone, Debug)]
+pub struct Flag {
+    /// Such as `--server.max-conns`.
+    pub name: String,
+    /// The names of the maps above the value, and its own.
+    pub path: Vec<String>,
+    /// What the help text shows for its value, such as `INT`. Empty for a boolean, which needs none.
+    pub placeholder: &'static str,
+    /// Its description and its default.
+    pub help: String,
+    default: Value,
+}
+
+/// The name of the flag of the value at a path.
+pub(super) fn name_of(path: &[String]) -> String {
+    let words: Vec<_> = path.iter().map(|key| key.split('.').map(in_words).collect::<Vec<_>>().join(".")).collect();
+    format!("--{}", words.join(".").replace('_', "-").to_lowercase())
+}
+
+/// The flags of all leaves of `fields`. `required` are the paths of those without a default.
+///
+/// # Errors
+/// InvalidArgument if `options` name a path that does not exist: a misspelled secret would be shown.
+pub(super) fn all(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
+    let mut flags = Vec::new();
+    collect(fields, &mut Vec::new(), &mut flags);
+    let is_below = |flag: &Flag, path: &str| (fold(&flag.path.join(".")) + ".").starts_with(&(fold(path) + "."));
+    for path in options.descriptions.iter().map(|(path, _)| path).chain(&options.secrets) {
+        if !flags.iter().any(|flag| is_below(flag, path)) {
+            return Err(Error::invalid(OP, "path", format!("the defaults have no value {path:?}")));
+        }
+    }
+    for flag in &mut flags {
+        let path = fold(&flag.path.join("."));
+        let description = options.descriptions.iter().find(|(other, _)| fold(other) == path);
+        let is_secret = options.secrets.iter().any(|secret| is_below(flag, secret))
+            || SECRET_WORDS.iter().any(|word| path.contains(word))
+            || path.ends_with("key")
+            || path.ends_with("keys")
+            || may_contain_secret(&flag.default);
+        let note = match &flag.default {
+            _ if required.contains(&flag.path) => "(required)".to_owned(),
+            Value::Null => String::new(),
+            _ if is_secret => String::new(),
+            default => format!("(default: {})", json::write_value(default)),
+        };
+        flag.help = format!("{} {note}", description.map_or("", |(_, description)| description)).trim().to_owned();
+    }
+    Ok(flags)
+}
+
+fn collect(fields: &Map, path: &mut Vec<String>, flags: &mut Vec<Flag>) {
+    for (key, default) in fields {
+        path.push(key.clone());
+        match default {
+            Value::Map(below) if !below.is_empty() => collect(below, path, flags),
+            _ => flags.push(Flag {
+                name: name_of(path),
+                path: path.clone(),
+                placeholder: placeholder(default),
+                help: String::new(),
+                default: default.clone(),
+            }),
+        }
+        path.pop();
+    }
+}
+
+fn placeholder(default: &Value) -> &'static str {
+    match default {
+        Value::Bool(_) => "",
+        Value::Int(_) | Value::Uint(_) => "INT",
+        Value::Float(_) => "NUMBER",
+        Value::Text(_) => "STRING",
+        Value::List(_) => "LIST",
+        Value::Map(_) => "MAP",
+        Value::Null => "VALUE",
+    }
+}
+
+fn may_contain_secret(value: &Value) -> bool {
+    match value {
+        // `user:password@host`, `?token=…`, `host=db password=…`
+        Value::Text(text) => text.contains(['@', '=']),
+        Value::List(items) => items.iter().any(may_contain_secret),
+        Value::Map(entries) => !entries.is_empty(),
+        _ => false,
+    }
+}
+
+impl Flag {
+    /// Converts what the user has typed to the type of the default.
+    ///
+    /// # Errors
+    /// InvalidArgument, with the name of the flag and without the value.
+    pub(super) fn value(&self, text: &str) -> Result<Written> {
+        parse(text, &self.default).map_err(|why| self.refused(why))
+    }
+
+    fn refused(&self, why: &str) -> Error {
+        Error::invalid(OP, &self.name, why)
+    }
+}
+
+pub(super) fn help(flags: &[Flag]) -> String {
+    let usage = |flag: &Flag| format!("{} {}", flag.name, flag.placeholder);
+    let width = flags.iter().map(|flag| usage(flag).chars().count()).max().unwrap_or_default();
+    flags.iter().fold(String::new(), |mut text, flag| {
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "{}", format!("  {:width$}  {}", usage(flag), flag.help).trim_end());
+        text
+    })
+}
+
+/// The flags that were given, with their values.
+type GivenFlags<'a> = Vec<(&'a Flag, Written)>;
+
+/// Separates the flags from the other arguments. Nothing after `--` is a flag.
+///
+/// # Errors
+/// InvalidArgument if a value is missing or does not fit.
+pub(super) fn split<A: AsRef<OsStr>>(
+    flags: &[Flag],
+    args: impl IntoIterator<Item = A>,
+) -> Result<(GivenFlags<'_>, Vec<A>)> {
+    let (mut given, mut rest, mut args) = (Vec::new(), Vec::new(), args.into_iter());
+    while let Some(arg) = args.next() {
+        let text = arg.as_ref().to_string_lossy().into_owned();
+        let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
+        let similar = || flags.iter().find(|flag| name.starts_with("--") && fold(&flag.name) == fold(name));
+        let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(similar) else {
+            rest.push(arg);
+            if text == "--" {
+                rest.extend(args.by_ref());
+            }
+            continue;
+        };
+        let value = match attached {
+            Some(value) => arg.as_ref().to_str().map(|_| value.to_owned()),
+            None if flag.placeholder.is_empty() => Some("true".to_owned()),
+            None => {
+                let next = args.next().filter(|next| !next.as_ref().as_encoded_bytes().starts_with(b"--"));
+                next.ok_or_else(|| flag.refused("needs a value"))?.as_ref().to_str().map(str::to_owned)
+            }
+        };
+        given.push((flag, flag.value(&value.ok_or_else(|| flag.refused("must be UTF-8"))?)?));
+    }
+    Ok((given, rest))
+}
+
+#[cfg(test)]
+mod tests;

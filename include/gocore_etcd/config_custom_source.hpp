@@ -1,0 +1,102 @@
+// Configuration sources of your own, such as a secret store or an HTTP server. ConfigSource::custom opens one.
+#ifndef GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_HPP
+#define GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_HPP
+
+#include "subscription.hpp"
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+/// The base class of a source of your own. Only `load` must be implemented. Its functions run one at a time on a thread
+/// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error counts
+/// as UNAVAILABLE: a manager then goes on without the overlay, or with its last known values.
+class CustomSource {
+public:
+    virtual ~CustomSource() = default;
+    /// Returns the document as JSON, or an empty string if nothing is stored.
+    virtual std::string load(Error &failure) = 0;
+    /// Replaces the whole document. By default the source is read-only.
+    virtual void save(std::string_view /* json */, Error &failure)
+    {
+        failure = Error(GOCORE_ETCD_STATUS_READ_ONLY, "the source cannot save");
+    }
+};
+
+/// Options of a source of your own.
+struct CustomSourceOptions {
+    /// Its name in errors and in the log. Empty: "custom".
+    std::string name = {};
+    /// How often a watch loads the document again. Zero: the source cannot be watched.
+    Milliseconds poll_interval{0};
+    /// How long `load` and `save` may take until their call fails with DEADLINE_EXCEEDED. Zero: 30 s.
+    Milliseconds request_timeout{0};
+};
+
+namespace detail {
+
+using CustomData = UserData<std::shared_ptr<CustomSource>>;
+
+/// Runs `call(Error &)`. Returns the status for C, and writes the reason.
+template <typename Call> int32_t answered(const char *name, char *why, size_t why_len, Call &&call) noexcept
+{
+    const Error result = caught(GOCORE_ETCD_STATUS_UNAVAILABLE, name, [&] {
+        Error failure;
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+        try {
+            call(failure);
+        } catch (const Error &thrown) {
+            failure = thrown;
+        }
+#else
+        call(failure);
+#endif
+        return failure;
+    });
+    std::snprintf(why, why_len, "%s", result.what());
+    return result.status();
+}
+
+inline int32_t load_custom(void *data, gocore_etcd_config_draft *draft, char *why, size_t why_len) noexcept
+{
+    return answered("load", why, why_len, [&](Error &failure) {
+        const std::string json = CustomData::of(data)->load(failure);
+        if (!failure && json.find('\0') != std::string::npos)
+            failure = Error(GOCORE_ETCD_STATUS_MALFORMED, "the document contains NUL");
+        if (!failure && !json.empty())
+            gocore_etcd_config_draft_set(draft, json.c_str());
+    });
+}
+
+inline int32_t save_custom(void *data, const char *json, char *why, size_t why_len) noexcept
+{
+    return answered("save", why, why_len, [&](Error &failure) { CustomData::of(data)->save(json, failure); });
+}
+
+/// Returns NULL on an error.
+inline gocore_etcd_config_source *open_custom(std::shared_ptr<CustomSource> custom, const CustomSourceOptions &options,
+                                              Error &error) noexcept
+{
+    return contained(error, [&] {
+        gocore_etcd_config_custom_source plain = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
+        if (!options.name.empty())
+            plain.name = text(options.name, "invalid argument: options.name: must not contain NUL", error);
+        plain.load = load_custom;
+        plain.save = save_custom;
+        plain.poll_interval_ms = options.poll_interval.count();
+        plain.request_timeout_ms = options.request_timeout.count();
+        if (!custom)
+            error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: source: must not be null");
+        gocore_etcd_config_source *source = nullptr;
+        if (!error)
+            gocore_etcd_config_source_open_custom(&plain, CustomData::make(std::move(custom)), CustomData::free, &source,
+                                                  Slot(error));
+        return source;
+    });
+}
+
+} // namespace detail
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_HPP

@@ -1,0 +1,63 @@
+// Command-line flags for the values of a configuration. ConfigManager::parse_args reads them. How they are written: see
+// the section "Configuration manager: command-line flags" of gocore_etcd.h.
+#ifndef GOCORE_ETCD_CONFIG_FLAGS_HPP
+#define GOCORE_ETCD_CONFIG_FLAGS_HPP
+
+#include "config_source.hpp"
+
+#include <vector>
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+/// What the help text says about one flag.
+struct Flag {
+    /// The path of its value, such as "server.max_conns".
+    std::string path = {};
+    std::string description = {};
+    /// Hide the default of the value, or of all values below it. That also happens without this if the path contains a
+    /// word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query.
+    bool secret = false;
+};
+
+/// The result of ConfigManager::parse_args.
+struct Arguments {
+    /// The arguments that are not flags of the configuration, in their order, without the name of the program. --help is
+    /// one of them.
+    std::vector<std::string> rest;
+    /// One line for each flag, with its description and its default.
+    std::string help;
+};
+
+namespace detail {
+
+inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const char *const *argv,
+                            const std::vector<Flag> &flags, Error &error) noexcept
+{
+    return contained(error, [&] {
+        const char *refusal = "invalid argument: flags: must not contain NUL";
+        std::vector<gocore_etcd_config_flag> plain;
+        for (const Flag &flag : flags)
+            plain.push_back({text(flag.path, refusal, error), text(flag.description, refusal, error), flag.secret, 0});
+        // C changes the array, but not the strings.
+        std::vector<char *> args;
+        for (int n = 0; argv != nullptr && n < argc; ++n)
+            args.push_back(const_cast<char *>(argv[n]));
+        char *help = nullptr;
+        if (!error)
+            gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), plain.data(), plain.size(), &help,
+                                                  Slot(error));
+        const Text held(help);
+        Arguments arguments{{}, std::string(view(help))};
+        if (!error && argc > 1)
+            arguments.rest.assign(args.begin() + 1, args.begin() + argc);
+        return arguments;
+    });
+}
+
+} // namespace detail
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_CONFIG_FLAGS_HPP

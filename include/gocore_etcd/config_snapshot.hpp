@@ -1,0 +1,123 @@
+// The values of a configuration by their path. How paths are written and values converted: see the section
+// "Configuration manager: typed values" of gocore_etcd.h.
+#ifndef GOCORE_ETCD_CONFIG_SNAPSHOT_HPP
+#define GOCORE_ETCD_CONFIG_SNAPSHOT_HPP
+
+#include "config_source.hpp"
+
+#include <limits>
+#include <vector>
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+namespace detail {
+
+template <typename T> inline constexpr bool is_vector = false;
+template <typename T> inline constexpr bool is_vector<std::vector<T>> = true;
+template <typename T> inline constexpr bool is_optional = false;
+template <typename T> inline constexpr bool is_optional<std::optional<T>> = true;
+
+/// Reads a number with the C function `get`, and checks that it fits the type T.
+template <typename T, typename Wide, typename Get>
+T number_at(const gocore_etcd_config_snapshot *snapshot, const char *path, Get get, Error &failure)
+{
+    Wide value{};
+    get(snapshot, path, &value, Slot(failure));
+    using Limits = std::numeric_limits<T>;
+    const bool is_infinite = Limits::has_infinity && value * 2 == value;
+    if (is_infinite || !(value < Limits::lowest() || value > Limits::max()))
+        return static_cast<T>(value);
+    failure = Error(GOCORE_ETCD_STATUS_MALFORMED, std::string("config.get: malformed: out of range key=") + path);
+    return {};
+}
+
+template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, const std::string &path, Error &failure)
+{
+    if constexpr (std::is_same_v<T, bool>) {
+        bool value = false;
+        gocore_etcd_config_snapshot_get_bool(snapshot, path.c_str(), &value, Slot(failure));
+        return value;
+    } else if constexpr (std::is_floating_point_v<T>) {
+        return number_at<T, double>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_double, failure);
+    } else if constexpr (std::is_unsigned_v<T>) {
+        return number_at<T, uint64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_uint, failure);
+    } else if constexpr (std::is_integral_v<T>) {
+        return number_at<T, int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_int, failure);
+    } else if constexpr (std::is_same_v<T, Milliseconds>) {
+        return T(number_at<int64_t, int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_duration_ms, failure));
+    } else if constexpr (is_optional<T>) {
+        auto value = value_at<typename T::value_type>(snapshot, path, failure);
+        if (!failure)
+            return value;
+        if (failure.status() == GOCORE_ETCD_STATUS_NOT_FOUND)
+            failure = Error();
+        return std::nullopt;
+    } else if constexpr (is_vector<T>) {
+        size_t len = 0;
+        gocore_etcd_config_snapshot_get_len(snapshot, path.c_str(), &len, Slot(failure));
+        T items;
+        for (size_t n = 0; n < len && !failure; ++n)
+            items.push_back(value_at<typename T::value_type>(snapshot, path + "." + std::to_string(n), failure));
+        return failure ? T() : items;
+    } else {
+        static_assert(std::is_same_v<T, std::string>, "ConfigSnapshot::get lists the types that settings can have");
+        char *value = nullptr;
+        gocore_etcd_config_snapshot_get_string(snapshot, path.c_str(), &value, Slot(failure));
+        return std::string(view(Text(value).get()));
+    }
+}
+
+} // namespace detail
+
+/// A configuration at one moment. It never changes, belongs to no manager, and is cheap to copy.
+///
+///     const ConfigSnapshot settings = manager.snapshot();
+///     const int port = settings.get<int>("server.port");
+class ConfigSnapshot {
+public:
+    ConfigSnapshot() noexcept = default;
+    /// Shares a handle of the C interface.
+    explicit ConfigSnapshot(std::shared_ptr<gocore_etcd_config_snapshot> handle) noexcept : handle_(std::move(handle)) {}
+
+    /// A snapshot of a document, such as the one that a validator or a handler has received. Empty on an error.
+    static ConfigSnapshot parse(std::string_view json, Error &error) noexcept
+    {
+        return detail::contained(error, [&] {
+            const std::string copy(json);
+            gocore_etcd_config_snapshot *snapshot = nullptr;
+            if (detail::json_text(copy, error) != nullptr)
+                gocore_etcd_config_snapshot_parse(copy.c_str(), &snapshot, detail::Slot(error));
+            return ConfigSnapshot({snapshot, gocore_etcd_config_snapshot_free});
+        });
+    }
+    /// The value at a path such as "server.port" or "servers.0.host". T is bool, an integer or floating-point type,
+    /// std::string, Milliseconds (written as "30s" or "1h30m"), or a std::vector or std::optional of one of these. The
+    /// error is MALFORMED if the value does not fit T, and NOT_FOUND if there is none and T is not optional.
+    template <typename T> T get(const std::string &path, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            const bool is_valid = detail::text(path, "invalid argument: path: must not contain NUL", error) != nullptr;
+            return is_valid ? detail::value_at<T>(handle_.get(), path, error) : T();
+        });
+    }
+
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    static ConfigSnapshot parse(std::string_view json)
+    {
+        return detail::thrown([&](Error &error) { return parse(json, error); });
+    }
+    template <typename T> T get(const std::string &path) const
+    {
+        return detail::thrown([&](Error &error) { return get<T>(path, error); });
+    }
+#endif
+
+private:
+    std::shared_ptr<gocore_etcd_config_snapshot> handle_;
+};
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_CONFIG_SNAPSHOT_HPP

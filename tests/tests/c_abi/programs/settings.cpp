@@ -1,0 +1,141 @@
+// Typed values, command-line flags, sources of the program's own, and change handlers that throw.
+#include "check.hpp"
+
+#include <stdexcept>
+
+using Strings = std::vector<std::string>;
+
+static bool contains(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
+
+/// A source that keeps its document in memory.
+class Store : public etcd::CustomSource {
+public:
+    explicit Store(std::string json, Counter *destroyed = nullptr) : json_(std::move(json)), destroyed_(destroyed) {}
+    ~Store() override
+    {
+        if (destroyed_ != nullptr)
+            destroyed_->add();
+    }
+    std::string load(etcd::Error &) override
+    {
+        const std::lock_guard<std::mutex> held(mutex_);
+        if (json_ == "sealed")
+            throw std::runtime_error("the store is sealed");
+        return json_;
+    }
+    void save(std::string_view json, etcd::Error &) override { set(json); }
+    void set(std::string_view json)
+    {
+        const std::lock_guard<std::mutex> held(mutex_);
+        json_ = json;
+    }
+
+private:
+    std::mutex mutex_;
+    std::string json_;
+    Counter *destroyed_;
+};
+
+static etcd::ConfigManager manager_of(const etcd::ConfigSource &source)
+{
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    settings.defaults = R"({"debug": false, "password": "hunter2", "server": {"host": "a", "max_conns": 5}})";
+    return etcd::ConfigManager::create(settings);
+}
+
+static void values_are_read_by_path_and_type()
+{
+    const auto settings = etcd::ConfigSnapshot::parse(R"({"server": {"max_conns": 70000, "timeout": "1m30s"},
+        "ratio": 0.5, "debug": true, "port": "80", "none": null, "org.app": {"hosts": ["a", "b"]}, "low": -1})");
+    CHECK(settings.get<int>("Server.MaxConns") == 70000 && settings.get<uint16_t>("port") == 80);
+    CHECK(settings.get<float>("ratio") == 0.5f && settings.get<double>("low") == -1 && settings.get<bool>("debug"));
+    CHECK(settings.get<etcd::Milliseconds>("server.timeout") == 90s);
+    CHECK(settings.get<std::string>("org.app.hosts.1") == "b" && settings.get<Strings>("org.app.hosts") == Strings({"a", "b"}));
+    CHECK(!settings.get<std::optional<int>>("none") && settings.get<std::optional<int>>("low") == -1);
+    etcd::Error error;
+    CHECK(settings.get<uint16_t>("server.max_conns", error) == 0 && error.status() == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(contains(error.what(), "server.max_conns") && !contains(error.what(), "70000"));
+    CHECK(thrown_by([&] { settings.get<unsigned>("low"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<std::optional<int>>("ratio"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<etcd::Milliseconds>("port"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<std::vector<int>>("org.app.hosts"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<int>("org.app.hosts.2"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+}
+
+static void flags_override_and_are_not_stored()
+{
+    const auto source = etcd::ConfigSource::custom(std::make_shared<Store>(R"({"server": {"host": "stored"}})"));
+    const auto manager = manager_of(source);
+    const auto before = manager.snapshot();
+    const char *argv[] = {"app", "in", "--server.max-conns", "10", "--help", "--debug"};
+    const auto arguments = manager.parse_args(6, argv, {{"server.max_conns", "the most connections"}});
+    CHECK(arguments.rest == Strings({"in", "--help"}));
+    CHECK(contains(arguments.help, "the most connections (default: 5)") && !contains(arguments.help, "hunter2"));
+    manager.read();
+    const auto settings = manager.snapshot();
+    CHECK(settings.get<int>("server.max_conns") == 10 && settings.get<std::string>("server.host") == "stored");
+    CHECK(before.get<int>("server.max_conns") == 5 && source.load().json == R"({"server":{"host":"stored"}})");
+
+    etcd::Error error;
+    char name[] = "app", wrong[] = "--server.max-conns=many", *given[] = {name, wrong, nullptr};
+    manager.parse_args(2, given, error);
+    CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT && contains(error.what(), "--server.max-conns"));
+}
+
+static void a_custom_source_is_followed_through_an_outage_and_destroyed()
+{
+    static Counter destroyed;
+    {
+        const auto store = std::make_shared<Store>("", &destroyed);
+        const auto source = etcd::ConfigSource::custom(store, {"vault", 1h});
+        const auto manager = manager_of(source);
+        Told<std::string> told;
+        const auto changes = manager.on_change([&](auto, std::string_view json) { told.add(std::string(json)); });
+        const auto errors = manager.on_error([&](const etcd::Error &error) { told.add(error.what()); });
+        manager.start_watch();
+        CHECK(source.load().json == manager.get());
+        store->set("sealed"), source.notify();
+        CHECK(contains(told.nth(0), "the store is sealed") && contains(told.nth(0), "vault"));
+        CHECK(manager.last_error().status() == GOCORE_ETCD_STATUS_UNAVAILABLE);
+        store->set(R"({"debug": true})"), source.notify();
+        CHECK(contains(told.nth(1), "true") && !manager.last_error());
+    }
+    destroyed.until(1);
+}
+
+static void only_load_is_required()
+{
+    struct Fixed : etcd::CustomSource {
+        std::string load(etcd::Error &) override { return "[1]"; }
+    };
+    const auto source = etcd::ConfigSource::custom(std::make_shared<Fixed>());
+    CHECK(thrown_by([&] { source.load(); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { source.save("{}"); }) == GOCORE_ETCD_STATUS_READ_ONLY);
+    CHECK(thrown_by([&] { return source.watch([](auto, auto) {}); }) == GOCORE_ETCD_STATUS_UNSUPPORTED);
+}
+
+static void an_exception_in_a_change_handler_is_an_error()
+{
+    const auto manager = manager_of(etcd::ConfigSource::custom(std::make_shared<Store>(R"({"debug": true})")));
+    Told<std::string> told;
+    const auto changes = manager.on_change([](auto, auto) { throw std::runtime_error("cannot bind"); });
+    const auto errors = manager.on_error([&](const etcd::Error &error) { told.add(error.what()); });
+    manager.read();
+    CHECK(contains(told.nth(0), "cannot bind") && contains(manager.last_error().what(), "cannot bind"));
+    CHECK(manager.snapshot().get<bool>("debug"));
+}
+
+int main(int, char **argv)
+{
+    values_are_read_by_path_and_type();
+    flags_override_and_are_not_stored();
+    a_custom_source_is_followed_through_an_outage_and_destroyed();
+    only_load_is_required();
+    an_exception_in_a_change_handler_is_an_error();
+    const auto client = etcd::Client::connect(config_of(argv));
+    CHECK(client.is_connected());
+    client.close();
+    CHECK(!client.is_connected());
+    return 0;
+}
