@@ -4,18 +4,19 @@ mod cycles;
 
 use std::process::Command;
 
+use anyhow::{Error, Result, bail};
+use gocore_etcd_release::cargo::cargo;
+use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::{MACOS, add_target};
 use gocore_etcd_release::zig::Zig;
 
-use crate::Outcome;
-use crate::header;
-use crate::run::{cargo, show, workspace};
+use crate::run::show;
 use crate::simulate;
 use crate::wheel;
 
 const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
 
-pub(crate) fn run() -> Outcome {
+pub(crate) fn run() -> Result<()> {
     show(cargo(&["fmt", "--all", "--check"]))?;
     cycles::check()?;
     show(cargo(&["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
@@ -26,7 +27,7 @@ pub(crate) fn run() -> Outcome {
     let mut doc = cargo(&["doc", "--workspace", "--no-deps", "--locked"]);
     doc.env("RUSTDOCFLAGS", "-D warnings");
     show(doc)?;
-    header::check()?;
+    show(cargo(&["run", "--locked", "--package", "gocore-etcd-header", "--", "--check"]))?;
     macos()?;
     go()?;
     workflows()?;
@@ -34,9 +35,9 @@ pub(crate) fn run() -> Outcome {
 }
 
 /// Compiles everything for macOS, where colleagues develop.
-fn macos() -> Outcome {
-    add_target(MACOS)?;
-    let mut clippy = Zig::get()?.cargo();
+fn macos() -> Result<()> {
+    add_target(MACOS).map_err(Error::msg)?;
+    let mut clippy = Zig::get().map_err(Error::msg)?.cargo();
     clippy.current_dir(workspace()).args([
         "clippy",
         "--workspace",
@@ -51,7 +52,7 @@ fn macos() -> Outcome {
 }
 
 /// Checks the test program for the Go package, if Go is installed.
-fn go() -> Outcome {
+fn go() -> Result<()> {
     let go = |program: &str, args: &[&str]| {
         let mut go = Command::new(program);
         go.current_dir(workspace().join("tests/interop/go")).args(args);
@@ -60,12 +61,12 @@ fn go() -> Outcome {
     let Ok(unformatted) = go("gofmt", &["-l", "."]).output() else { return Ok(()) };
     match String::from_utf8_lossy(&unformatted.stdout).trim() {
         "" => show(go("go", &["vet", "."])),
-        files => Err(format!("`gofmt -w` these in tests/interop/go: {files}")),
+        files => bail!("`gofmt -w` these in tests/interop/go: {files}"),
     }
 }
 
 /// Checks the workflows for GitHub Actions, if Go is installed.
-fn workflows() -> Outcome {
+fn workflows() -> Result<()> {
     if Command::new("go").arg("version").output().is_err() {
         return Ok(());
     }

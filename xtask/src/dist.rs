@@ -2,31 +2,33 @@
 
 use std::path::PathBuf;
 
-use gocore_etcd_release::dist;
-use gocore_etcd_release::paths::target;
+use anyhow::{Error, Result};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use gocore_etcd_release::platform::Platform;
+use gocore_etcd_release::{dist, paths};
 
-use crate::Outcome;
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Options {
+    /// The profile of cargo
+    #[arg(long, default_value = "release")]
+    profile: String,
+    /// Where to put the files. Other files in it stay [default: target/dist]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Only these platforms
+    #[arg(value_parser = platform())]
+    platforms: Vec<Platform>,
+}
 
-/// Builds into `target/dist`, with the release profile and for all platforms by default.
-pub(crate) fn run(args: &[String]) -> Outcome {
-    let usage = || {
-        let names = Platform::ALL.map(Platform::name).join("] [");
-        format!("usage: cargo xtask dist [--profile PROFILE] [--out DIR] [{names}]")
-    };
-    let (mut profile, mut out, mut platforms) = ("release", target().join("dist"), Vec::new());
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        match arg.as_str() {
-            "--profile" => profile = args.next().ok_or_else(usage)?,
-            "--out" => out = PathBuf::from(args.next().ok_or_else(usage)?),
-            name => platforms.push(Platform::named(name).ok_or_else(usage)?),
-        }
-    }
-    if platforms.is_empty() {
-        platforms.extend(Platform::ALL);
-    }
-    for file in dist::make(&platforms, profile, &out)? {
+pub(crate) fn platform() -> impl TypedValueParser<Value = Platform> {
+    PossibleValuesParser::new(Platform::ALL.map(Platform::name)).try_map(|name| Platform::named(&name).ok_or("unknown"))
+}
+
+pub(crate) fn run(options: Options) -> Result<()> {
+    let out = options.out.unwrap_or_else(|| paths::target().join("dist"));
+    let platforms = if options.platforms.is_empty() { &Platform::ALL[..] } else { &options.platforms };
+    for file in dist::make(platforms, &options.profile, &out).map_err(Error::msg)? {
         println!("{}", file.display());
     }
     Ok(())

@@ -1,82 +1,75 @@
-//! The project's own commands: `cargo xtask <command>`. Each has its own file.
-//!
-//! - [`setup`]: installs what the other commands need
-//! - [`demo`]: demonstrates locks, elections, services and configuration with processes in every language
-//! - [`check`]: checks format, lints, the order of modules, documentation and the C header; for every commit
-//! - [`header`]: generates the C header from the sources
-//! - [`mod@test`]: runs every test against a real etcd; this is what CI runs
-//! - [`simulate`]: runs the library in simulated time, with faults that follow from a seed
-//! - [`soak`]: repeats the tests with random seeds for a long time
-//! - [`install`]: installs the C library as users get it
-//! - [`wheel`]: builds the Python package as users get it
-//! - [`dist`]: builds everything that a release consists of
-//! - [`mod@bench`]: measures what an operation costs, compared to plain etcd-client
+//! The project's own commands: `cargo xtask <command>`. Each has its own file, except those that need large libraries:
+//! `demo`, `bench` and `header` are programs in the folders of these names, which are built when they run. `release` has
+//! the code that builds packages.
 
-mod bench;
 mod check;
-mod demo;
 mod dist;
-mod header;
 mod install;
 mod run;
-mod setup;
 mod simulate;
 mod soak;
 mod test;
 mod wheel;
 
-use std::env;
 use std::process::ExitCode;
 
-const USAGE: &str = "\
-cargo xtask <command>
+use clap::{Args, Parser};
 
-  demo [--endpoints A,B] [--prefix P]  locks, elections, services and configuration, in every language: on a
-                                       private etcd, or on yours (plain http, without a user)
-  setup                                bring what the other commands need, and say what there is
-  check                                format, lints, docs, the C header: for every commit
-  header [--check]                     write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
-  test [--all] [cargo test's arguments]  the tests, against a real etcd; --all: also those that take long
-  simulate [--minutes N] [--seed S]    the library in simulated time, with faults: many schedules, or one seed
-  soak [--minutes N] [--seed S]        the scenarios again and again, at random
-  install --prefix DIR [--destdir DIR]  the C library, its headers, for pkg-config and CMake
-  wheel [PLATFORM]...                  the Python package, into target/wheels: the sdist, and wheels for every Linux
-  dist [--profile P] [--out DIR] [PLATFORM]...  a release, into target/dist: the C library and gocore-etcd as
-                                       archives, .deb and .rpm, wheels, sdist and crate. PLATFORM: x86_64, aarch64, x86_64-musl, aarch64-musl
-  bench [--seconds N] [--json F] [--core]  what an operation costs, also with plain etcd-client and other packages
-  bench --go [--rounds N] [--rows A,B] [--markdown]  the same with the Go package, in turns on one server; --markdown:
-                                       the table of docs/performance.md
-";
+/// The commands for working on gocore_etcd.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask")]
+enum Command {
+    /// Show locks, elections, services and configuration in every language, on a private etcd or on yours
+    Demo(Passed),
+    /// Install what the other commands need, and list what the machine has
+    Setup,
+    /// Check format, lints, types, documentation and the C header: for every commit
+    Check,
+    /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
+    Header(Passed),
+    /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
+    Test(Passed),
+    /// Run the library in simulated time, with faults: many schedules, or one seed
+    Simulate(Passed),
+    /// Repeat the random scenarios with new seeds
+    Soak(soak::Options),
+    /// Install the C library, its headers and the files for pkg-config and CMake
+    Install(install::Options),
+    /// Build the Python package into target/wheels
+    Wheel(wheel::Options),
+    /// Build a release: the C library and gocore-etcd as archives, .deb and .rpm, wheels, the sdist and the crate
+    Dist(dist::Options),
+    /// Measure how long operations take, also with plain etcd-client, other Python packages and the Go package
+    Bench(Passed),
+}
 
-/// The result of a command. The error text is shown to the user.
-type Outcome = Result<(), String>;
+// The arguments of another program.
+#[derive(Args)]
+#[command(disable_help_flag = true)]
+struct Passed {
+    #[arg(allow_hyphen_values = true, trailing_var_arg = true)]
+    args: Vec<String>,
+}
 
 fn main() -> ExitCode {
-    let mut args = env::args().skip(1);
-    let command = args.next().unwrap_or_default();
-    let args: Vec<String> = args.collect();
-    let outcome = match command.as_str() {
-        "demo" => demo::run(&args),
-        "setup" => setup::run(),
-        "check" => check::run(),
-        "header" => header::run(&args),
-        "test" => test::run(&args),
-        "simulate" => simulate::run(&args),
-        "soak" => soak::run(&args),
-        "install" => install::run(&args),
-        "wheel" => wheel::run(&args),
-        "dist" => dist::run(&args),
-        "bench" => bench::run(&args),
-        "" | "help" | "--help" | "-h" => {
-            print!("{USAGE}");
-            return ExitCode::SUCCESS;
-        }
-        other => Err(format!("there is no command `{other}`\n\n{USAGE}")),
+    let outcome = match Command::parse() {
+        Command::Demo(passed) => run::demo(&passed.args),
+        Command::Setup => run::demo(&["--setup".to_owned()]),
+        Command::Check => check::run(),
+        Command::Header(passed) => run::program("header", "dev", &passed.args),
+        // clap would drop a `--` that comes first, and cargo needs it.
+        Command::Test(_) => test::run(&std::env::args().skip(2).collect::<Vec<_>>()),
+        Command::Simulate(passed) => simulate::run(&passed.args),
+        Command::Soak(options) => soak::run(&options),
+        Command::Install(options) => install::run(&options),
+        Command::Wheel(options) => wheel::run(&options),
+        Command::Dist(options) => dist::run(options),
+        Command::Bench(passed) => run::program("bench", "bench", &passed.args),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("xtask {command}: {why}");
+        Err(error) => {
+            eprintln!("xtask: {error:#}");
             ExitCode::FAILURE
         }
     }

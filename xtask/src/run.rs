@@ -1,34 +1,38 @@
-//! Runs cargo and other tools.
+//! Runs cargo and other programs.
 
-use std::env;
-use std::path::PathBuf;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
-use gocore_etcd_release::cargo::{self, as_from_a_shell, shown};
-pub(crate) use gocore_etcd_release::paths::workspace;
-
-use crate::Outcome;
-
-/// The cargo that runs this program, in the workspace's root.
-pub(crate) fn cargo(args: &[&str]) -> Command {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.current_dir(workspace()).args(args);
-    as_from_a_shell(&mut cargo);
-    cargo
-}
-
-/// Runs cargo with `args` and returns the built files with these names.
-pub(crate) fn built<const N: usize>(args: &[&str], names: [&str; N]) -> Result<[PathBuf; N], String> {
-    cargo::built(cargo(args), names)
-}
+use anyhow::{Context, Error, Result, ensure};
+use gocore_etcd_release::cargo::{built, cargo, shown};
 
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
-pub(crate) fn show(mut command: Command) -> Outcome {
+pub(crate) fn show(mut command: Command) -> Result<()> {
     let shown = shown(&command);
     eprintln!("$ {shown}");
-    match command.status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("`{shown}`: {status}")),
-        Err(error) => Err(format!("`{shown}`: {error}")),
-    }
+    let status = command.status().with_context(|| format!("`{shown}`"))?;
+    ensure!(status.success(), "`{shown}`: {status}");
+    Ok(())
+}
+
+/// Builds the demo with what it runs, and becomes it. It names no package, so the tests use the same build.
+pub(crate) fn demo(args: &[String]) -> Result<()> {
+    eprintln!("building the library, the command line and the demo ...");
+    let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
+    let [demo] = built(build, ["demo"]).map_err(Error::msg)?;
+    exec(&demo, args)
+}
+
+/// Builds the program in the folder `name` with one of cargo's profiles, and becomes it.
+pub(crate) fn program(name: &str, profile: &str, args: &[String]) -> Result<()> {
+    eprintln!("building xtask/{name} ...");
+    let build = cargo(&["build", "--locked", "--profile", profile, "--package", &format!("gocore-etcd-{name}")]);
+    let [program] = built(build, [name]).map_err(Error::msg)?;
+    exec(&program, args)
+}
+
+/// Replaces this process, so that the program gets its signals.
+fn exec(program: &Path, args: &[String]) -> Result<()> {
+    Err(Command::new(program).args(args).exec()).with_context(|| program.display().to_string())
 }

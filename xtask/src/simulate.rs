@@ -5,8 +5,10 @@
 
 use std::process::Command;
 
-use crate::Outcome;
-use crate::run::{cargo, show};
+use anyhow::Result;
+use gocore_etcd_release::cargo::cargo;
+
+use crate::run::show;
 
 const PACKAGE: &str = "gocore-etcd-simulation";
 /// With these, the library has its simulated network, tokio's `select!` follows the seed, and so does the crate
@@ -14,19 +16,19 @@ const PACKAGE: &str = "gocore-etcd-simulation";
 const FLAGS: &str = "--cfg simulation --cfg tokio_unstable --cfg getrandom_backend=\"linux_getrandom\"";
 
 /// Runs schedules for as long as asked, or one seed.
-pub(crate) fn run(args: &[String]) -> Outcome {
+pub(crate) fn run(args: &[String]) -> Result<()> {
     let mut run = simulated("run");
     run.args(["--quiet", "--bin", "simulate", "--"]).args(args);
     show(run)
 }
 
 /// Runs the tests of the simulation.
-pub(crate) fn test() -> Outcome {
+pub(crate) fn test() -> Result<()> {
     show(simulated("test"))
 }
 
 /// Runs the lints. Without the flags, the crate is empty.
-pub(crate) fn check() -> Outcome {
+pub(crate) fn check() -> Result<()> {
     let mut clippy = simulated("clippy");
     clippy.args(["--all-targets", "--", "-D", "warnings"]);
     show(clippy)

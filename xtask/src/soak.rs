@@ -3,23 +3,32 @@
 
 use std::time::{Duration, Instant};
 
-use gocore_etcd_tests::binary::ETCD_BIN;
-use gocore_etcd_tests::{Etcd, seed};
+use anyhow::{Context, Result};
+use gocore_etcd_release::cargo::cargo;
 
-use crate::Outcome;
-use crate::run::{cargo, show};
-use crate::test::THREADS;
+use crate::run::show;
+use crate::test::{Etcd, THREADS};
 
 /// How many rounds each random scenario runs per turn. An ordinary test run has few.
 const ROUNDS: &str = "20";
 /// How many faults an election goes through per turn.
 const FAULTS: &str = "100";
 /// How many Python programs are ended in the middle of an operation per turn.
-const EXITS: (&str, &str) = ("GOCORE_ETCD_EXITS", "1000");
+const EXITS: &str = "1000";
 
-pub(crate) fn run(args: &[String]) -> Outcome {
-    let options = Options::parse(args)?;
-    let etcd = Etcd::locate()?;
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Options {
+    /// After which time no more turns begin
+    #[arg(long, default_value_t = 10)]
+    minutes: u64,
+    /// The seed of the first turn
+    #[arg(long, default_value_t = fastrand::u64(..u64::from(u32::MAX)), hide_default_value = true)]
+    seed: u64,
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let Etcd { path, description: etcd } = Etcd::find()?;
     println!("{etcd}; {} minutes from seed {}", options.minutes, options.seed);
     let end = Instant::now() + Duration::from_secs(60 * options.minutes);
     let mut turns = 0;
@@ -27,36 +36,14 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         let seed = options.seed.wrapping_add(turns);
         println!("turn {} with seed {seed}", turns + 1);
         // Only the integration tests contain random scenarios.
-        let mut test = cargo(&["test", "--workspace", "--locked", "--quiet", "--test", "*"]);
-        test.env(ETCD_BIN, &etcd.path).env("RUST_TEST_THREADS", THREADS);
-        test.env(seed::SEED, seed.to_string()).env(seed::ROUNDS, ROUNDS);
-        test.env(seed::FAULTS, FAULTS).env(EXITS.0, EXITS.1);
+        let mut test = cargo(&["test", "--locked", "--quiet", "--test", "*"]);
+        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS);
+        test.env("GOCORE_ETCD_SEED", seed.to_string()).env("GOCORE_ETCD_ROUNDS", ROUNDS);
+        test.env("GOCORE_ETCD_FAULTS", FAULTS).env("GOCORE_ETCD_EXITS", EXITS);
         show(test)
-            .map_err(|why| format!("turn {}: {why}\nagain: cargo xtask soak --minutes 0 --seed {seed}", turns + 1))?;
+            .with_context(|| format!("turn {} (again: cargo xtask soak --minutes 0 --seed {seed})", turns + 1))?;
         turns += 1;
     }
     println!("{etcd}; {turns} turns, all well");
     Ok(())
-}
-
-struct Options {
-    minutes: u64,
-    seed: u64,
-}
-
-impl Options {
-    fn parse(args: &[String]) -> Result<Options, String> {
-        let mut options = Options { minutes: 10, seed: fastrand::u64(..u64::from(u32::MAX)) };
-        let mut args = args.iter();
-        while let Some(name) = args.next() {
-            let number = args.next().and_then(|value| value.parse().ok());
-            let number = number.ok_or_else(|| format!("{name} needs a number"))?;
-            match name.as_str() {
-                "--minutes" => options.minutes = number,
-                "--seed" => options.seed = number,
-                _ => return Err(format!("there is no option {name}; --minutes N, --seed S")),
-            }
-        }
-        Ok(options)
-    }
 }

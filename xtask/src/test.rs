@@ -5,14 +5,13 @@ mod failures;
 mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::process::Command;
+use std::process::{Command, Stdio};
+use std::{env, fs};
 
-use gocore_etcd_tests::binary::ETCD_BIN;
-use gocore_etcd_tests::{Etcd, skip};
+use anyhow::{Context, Error, Result};
+use gocore_etcd_release::cargo::{built, cargo};
 
-use crate::Outcome;
-use crate::run::cargo;
+use crate::run::show;
 use crate::simulate;
 
 /// Also runs the tests that take long and check special cases.
@@ -26,16 +25,32 @@ pub(crate) const THREADS: &str = "6";
 /// those with `--all` take long.
 const LIMIT: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "1800"];
 
-pub(crate) fn run(args: &[String]) -> Outcome {
-    let all = skip::runs_all() || args.iter().any(|arg| arg == ALL);
+/// The etcd that the tests use.
+pub(crate) struct Etcd {
+    pub(crate) path: String,
+    pub(crate) description: String,
+}
+
+impl Etcd {
+    /// Asks the test harness, which installs one if necessary.
+    pub(crate) fn find() -> Result<Self> {
+        let [find] = built(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"]).map_err(Error::msg)?;
+        let output = String::from_utf8(Command::new(find).stderr(Stdio::inherit()).output()?.stdout)?;
+        let (path, description) = output.trim_end().split_once('\n').context("there is no etcd")?;
+        Ok(Self { path: path.to_owned(), description: description.to_owned() })
+    }
+}
+
+pub(crate) fn run(args: &[String]) -> Result<()> {
+    let all = env::var_os("GOCORE_ETCD_ALL").is_some() || args.iter().any(|arg| arg == ALL);
     let args: Vec<_> = args.iter().filter(|arg| *arg != ALL).cloned().collect();
-    let etcd = Etcd::locate()?;
+    let Etcd { path, description: etcd } = Etcd::find()?;
     println!("{etcd}");
-    let not_run = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+    let not_run = tempfile::NamedTempFile::new()?;
     let with_env = |mut test: Command| {
-        test.env(ETCD_BIN, &etcd.path).env("RUST_TEST_THREADS", THREADS).env(skip::NOT_RUN, not_run.path());
+        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env("GOCORE_ETCD_NOT_RUN", not_run.path());
         if all {
-            test.env(skip::ALL, "1");
+            test.env("GOCORE_ETCD_ALL", "1");
         }
         test
     };
@@ -45,13 +60,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let (tested, failures) =
         if args.is_empty() { programs::all(with_env)? } else { programs::asked_for(with_env(command(&args))) };
     print!("{failures}");
-    let noted = fs::read_to_string(not_run.path()).map_err(|error| error.to_string())?;
+    let noted = fs::read_to_string(not_run.path())?;
     println!("{etcd}; {}", last_words(&args, failures.any_was_run(), &noted));
-    let simulated = if (all || skip::is_ci()) && args.is_empty() { simulate::test() } else { Ok(()) };
-    tested.and(simulated)
+    if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
+        // These have builds of their own.
+        return tested.and(simulate::test()).and(show(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
+    }
+    tested
 }
 
-/// The `cargo test` command. It runs in the workspace's root, so it tests all packages unless `args` name one.
+/// The `cargo test` command. It runs in the workspace's root, so it tests the default members unless `args` name one.
 fn command(args: &[String]) -> Command {
     // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end. With
     // `--all-features`, a package that is tested alone has the features that other packages enable in the workspace.

@@ -2,51 +2,58 @@
 
 use std::path::Path;
 
+use anyhow::{Error, Result};
+use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::python::{self, Python};
 
-use crate::Outcome;
-use crate::run::{show, workspace};
+use crate::run::show;
+
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Options {
+    /// Only the wheels for these platforms
+    #[arg(value_parser = crate::dist::platform())]
+    platforms: Vec<Platform>,
+}
 
 /// Builds the sdist and a wheel for each platform into `target/wheels`; with arguments, only the wheels for these. On
 /// macOS, the sdist and a wheel for that machine.
-pub(crate) fn run(args: &[String]) -> Outcome {
-    let out = python::wheels()?;
-    let chosen: Option<Vec<_>> = args.iter().map(|name| Platform::named(name)).collect();
-    let chosen = chosen
-        .ok_or_else(|| format!("usage: cargo xtask wheel [{}]", Platform::ALL.map(Platform::name).join("] [")))?;
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let out = python::wheels().map_err(Error::msg)?;
+    let chosen = &options.platforms;
     if chosen.is_empty() {
-        println!("{}", python::sdist(&out)?.display());
+        println!("{}", python::sdist(&out).map_err(Error::msg)?.display());
         if cfg!(target_os = "macos") {
-            println!("{}", python::wheel("release", &out)?.display());
+            println!("{}", python::wheel("release", &out).map_err(Error::msg)?.display());
             return Ok(());
         }
     }
-    for platform in if chosen.is_empty() { Platform::ALL.to_vec() } else { chosen } {
-        println!("{}", python::portable_wheel(platform, "release", &out)?.display());
+    for &platform in if chosen.is_empty() { &Platform::ALL[..] } else { chosen } {
+        println!("{}", python::portable_wheel(platform, "release", &out).map_err(Error::msg)?.display());
     }
     Ok(())
 }
 
 /// Checks format, lints and types, and that the stubs match the built module.
-pub(crate) fn check() -> Outcome {
-    let tools = Python::with_tools()?;
+pub(crate) fn check() -> Result<()> {
+    let tools = Python::with_tools().map_err(Error::msg)?;
     let tool = |args: &[&str]| {
         let mut command = tools.command();
         command.current_dir(workspace().join("python")).arg("-m").args(args);
         show(command)
     };
-    let places = [".", "../examples/python", "../xtask/players"];
+    let places = [".", "../examples/python", "../xtask/bench/clients"];
     tool(&[&["ruff", "format", "--check"], &places[..]].concat())?;
     tool(&[&["ruff", "check"], &places[..]].concat())?;
     tool(&["mypy", "--package", "gocore_etcd"])?;
     stubs()
 }
 
-fn stubs() -> Outcome {
-    let dir = tempfile::tempdir().map_err(|error| error.to_string())?;
-    let wheel = python::wheel("dev", dir.path())?;
-    let python = Python::of_machine().install(&wheel, &dir.path().join("env"))?;
+fn stubs() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let wheel = python::wheel("dev", dir.path()).map_err(Error::msg)?;
+    let python = Python::of_machine().install(&wheel, &dir.path().join("env")).map_err(Error::msg)?;
     let examples = workspace().join("examples/python");
     // Run in another directory, so that the installed package is imported and not the sources.
     let settings = workspace().join("python/pyproject.toml");

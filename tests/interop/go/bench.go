@@ -15,7 +15,7 @@ import (
 	"github.com/valentin-kaiser/go-core/etcd"
 )
 
-// These values must be the same as in xtask/src/bench/go/ours.rs, so that both programs measure the same work.
+// These values must be the same as in xtask/bench/src/go/ours.rs, so that both programs measure the same work.
 const (
 	benchTTL   = 60 * time.Second
 	serviceTTL = 15 * time.Second

@@ -7,6 +7,15 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
+use crate::paths::workspace;
+
+/// The cargo that runs this program, in the workspace's root.
+pub fn cargo(args: &[&str]) -> Command {
+    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    as_from_a_shell(cargo.current_dir(workspace()).args(args));
+    cargo
+}
+
 /// Removes the variables that describe the current package from the environment of `command`. Build scripts such as
 /// ring's watch them. With them, cargo would rebuild everything, and the next build without them would do so again.
 pub fn as_from_a_shell(command: &mut Command) -> &mut Command {
@@ -46,7 +55,7 @@ pub(crate) fn built_with<const N: usize>(
 ) -> Result<[PathBuf; N], String> {
     let shown = shown(&build);
     let mut files = HashMap::new();
-    for message in messages(build.arg("--quiet"), for_rustc)? {
+    for message in messages(&mut build, for_rustc)? {
         let paths = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str).map(PathBuf::from);
         files.extend(paths.filter_map(|path| Some((path.file_name()?.to_str()?.to_owned(), path))));
     }

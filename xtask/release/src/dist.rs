@@ -1,12 +1,11 @@
 //! Builds everything that a release consists of; `cargo xtask dist` is the command.
 
-use std::env;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cargo::{as_from_a_shell, output_of};
+use crate::cargo::{cargo, output_of};
 use crate::install::{install, install_program};
 use crate::library::{self, Library};
 use crate::paths::{target, workspace};
@@ -86,9 +85,7 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
 
 /// The Rust crate.
 fn rust(out: &Path) -> Result<(), String> {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.current_dir(workspace()).args(["package", "--locked", "--package", "gocore-etcd-core"]);
-    output_of(as_from_a_shell(cargo.args(["--no-verify", "--allow-dirty"])))?;
+    output_of(&mut cargo(&["package", "--locked", "--package", "gocore-etcd-core", "--no-verify", "--allow-dirty"]))?;
     let name = format!("gocore-etcd-core-{VERSION}.crate");
     let made = target().join("package").join(&name);
     fs::copy(&made, out.join(name)).map(drop).map_err(|error| format!("{}: {error}", made.display()))

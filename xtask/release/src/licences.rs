@@ -11,7 +11,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::cargo::{as_from_a_shell, output_of};
+use crate::cargo::output_of;
 use crate::paths::workspace;
 
 /// The name of the licence file in packages.
@@ -142,8 +142,7 @@ fn standard_library() -> Result<String, String> {
 }
 
 fn cargo(args: &[&str]) -> Result<String, String> {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    output_of(as_from_a_shell(cargo.current_dir(workspace()).args(args)))
+    output_of(&mut crate::cargo::cargo(args))
 }
 
 #[cfg(test)]

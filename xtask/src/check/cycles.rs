@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::path::Path;
 
-use crate::Outcome;
-use crate::run::workspace;
+use anyhow::{Context, Result, bail};
+use gocore_etcd_release::paths::workspace;
 
 /// The names from the crate's root to a module or an item.
 type Names<'a> = Vec<&'a str>;
@@ -25,12 +25,12 @@ type Uses<'a> = BTreeMap<Names<'a>, BTreeMap<Names<'a>, String>>;
 
 /// # Errors
 /// Names the modules of a cycle in the core, and the lines that make it.
-pub(super) fn check() -> Outcome {
+pub(super) fn check() -> Result<()> {
     let mut files = BTreeMap::new();
     let sources = workspace().join("core/src");
-    read(&sources, &sources, &mut files).map_err(|error| format!("{}: {error}", sources.display()))?;
+    read(&sources, &sources, &mut files).with_context(|| sources.display().to_string())?;
     match cycle(&files) {
-        Some(lines) => Err(format!("modules of core use each other in a cycle:\n{}", lines.join("\n"))),
+        Some(lines) => bail!("modules of core use each other in a cycle:\n{}", lines.join("\n")),
         None => Ok(()),
     }
 }

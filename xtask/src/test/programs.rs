@@ -1,6 +1,5 @@
 //! Runs the test programs, side by side if all are asked for.
 
-use std::env;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
@@ -8,13 +7,12 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Error, Result, ensure};
 use gocore_etcd_release::cargo::{messages, shown};
 use serde_json::Value;
 
 use super::failures::Failures;
 use super::{LIMIT, command};
-use crate::Outcome;
-use crate::demo::BUILT;
 
 /// How many programs run at the same time. Most end with a test or two that wait, while the processors have nothing to do.
 const AT_ONCE: usize = 3;
@@ -27,7 +25,7 @@ const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "i
 const DOC: &str = "--doc";
 
 /// Runs what the command tests, and prints its output immediately.
-pub(super) fn asked_for(test: Command) -> (Outcome, Failures) {
+pub(super) fn asked_for(test: Command) -> (Result<()>, Failures) {
     let shown = shown(&test);
     eprintln!("$ {shown}");
     let mut failures = Failures::default();
@@ -41,11 +39,10 @@ pub(super) fn asked_for(test: Command) -> (Outcome, Failures) {
 ///
 /// # Errors
 /// If the tests do not build.
-pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Outcome, Failures), String> {
-    let own = env::current_exe().map_err(|error| error.to_string())?;
-    let built = own.parent().ok_or("this program has no directory")?;
+pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Result<()>, Failures)> {
     let test = |arg: &str| command(&[arg.to_owned()]);
-    let mut programs: Vec<_> = messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
+    let mut programs: Vec<_> =
+        messages(&mut test("--no-run"), &[]).map_err(Error::msg)?.iter().filter_map(program).collect();
     let place = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
     programs.sort_by_key(|(name, _)| place(name).unwrap_or(LONGEST.len()));
     programs.push((DOC.to_owned(), test(DOC)));
@@ -57,18 +54,18 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Outco
             scope.spawn(|| {
                 while let Some((name, command)) = next() {
                     let mut command = with_env(command);
-                    command.env("RUST_TEST_THREADS", THREADS).env(BUILT, built);
+                    command.env("RUST_TEST_THREADS", THREADS);
                     let began = Instant::now();
                     let mut outcome = run(command, |_| {});
-                    if let Ok((status, said)) = &mut outcome
+                    if let Ok((status, output)) = &mut outcome
                         && !status.success()
                         && name != DOC
                     {
-                        said.push(format!("error: test failed, to rerun pass `{name}`"));
+                        output.push(format!("error: test failed, to rerun pass `{name}`"));
                     }
                     let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
                     println!("$ cargo test {name}    # {:.0?}", began.elapsed());
-                    for line in outcome.iter().flat_map(|(_, said)| said) {
+                    for line in outcome.iter().flat_map(|(_, output)| output) {
                         println!("{line}");
                     }
                     let outcome = heard(&name, outcome, &mut result.1);
@@ -100,16 +97,17 @@ fn program(message: &Value) -> Option<(String, Command)> {
 }
 
 /// Adds the failures in the output of a command, and says how the command has ended.
-fn heard(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Outcome {
-    let (status, said) = outcome.map_err(|error| format!("`{shown}`: {error}"))?;
-    said.iter().for_each(|line| failures.hear(line));
-    if status.success() { Ok(()) } else { Err(format!("`{shown}`: {status}")) }
+fn heard(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
+    let (status, output) = outcome.with_context(|| format!("`{shown}`"))?;
+    output.iter().for_each(|line| failures.hear(line));
+    ensure!(status.success(), "`{shown}`: {status}");
+    Ok(())
 }
 
 /// Runs the command, calls `hear` with each line of its output, and returns them all.
 fn run(mut command: Command, hear: impl Fn(&str) + Send + 'static) -> io::Result<(ExitStatus, Vec<String>)> {
     // stdout and stderr share a pipe, so that their lines stay in order.
-    let (said, stdout) = io::pipe()?;
+    let (output, stdout) = io::pipe()?;
     command.stderr(stdout.try_clone()?).stdout(stdout);
     let mut child = command.spawn()?;
     // `command` holds the write ends of the pipe. Close them, so that the reader sees the end of the output.
@@ -119,7 +117,7 @@ fn run(mut command: Command, hear: impl Fn(&str) + Send + 'static) -> io::Result
     let heard = Arc::clone(&lines);
     thread::spawn(move || {
         let _all_heard = all_heard;
-        for line in BufReader::new(said).split(b'\n').map_while(Result::ok) {
+        for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
             let line = String::from_utf8_lossy(&line).into_owned();
             hear(&line);
             heard.lock().unwrap_or_else(PoisonError::into_inner).push(line);

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use super::{Python, directory};
-use crate::cargo::{as_from_a_shell, output_of};
+use crate::cargo::{as_from_a_shell, cargo, output_of};
 use crate::licences;
 use crate::paths::{self, lock};
 use crate::platform::{Platform, host};
@@ -60,6 +60,11 @@ fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
+    // On macOS, the module needs maturin's arguments for the linker.
+    if cfg!(target_os = "linux") && zig.is_none() && args.contains(&"dev") {
+        maturin.env("GOCORE_ETCD_CARGO", cargo(&[]).get_program());
+        maturin.env("CARGO", paths::workspace().join("tools/cargo-for-tests"));
+    }
     if let Some((zig, platform)) = zig {
         zig.build_for(platform, &mut maturin)?;
     }

@@ -1,0 +1,65 @@
+//! Builds what the benchmark processes need: the C library and the Python package as users get them, and other Python
+//! packages for etcd, each in its own environment. The other packages come from PyPI; only the benchmark uses them.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use gocore_etcd_release::library;
+use gocore_etcd_release::python::{Python, wheel};
+use gocore_etcd_tests::c::Library;
+
+use gocore_etcd_release::paths::workspace;
+
+/// The other packages, with the arguments for pip. etcd3 does not work with protobuf 4 or newer.
+pub(crate) const PEERS: [(&str, &[&str]); 4] = [
+    ("etcetra", &["etcetra==0.1.19"]),
+    ("etcd-client-py", &["etcd-client-py==0.5.1"]),
+    ("etcd3", &["etcd3==0.12.0", "protobuf<4"]),
+    ("aetcd", &["aetcd==1.0.0"]),
+];
+
+fn directory() -> PathBuf {
+    gocore_etcd_release::paths::target().join("bench")
+}
+
+fn player(name: &str) -> PathBuf {
+    workspace().join("xtask/bench/clients").join(name)
+}
+
+/// The benchmark process in C, linked with the optimised library.
+pub(crate) fn c() -> Result<Command, String> {
+    let library = Library::linked(&library::build("release")?.shared, &directory().join("lib"))?;
+    let program = directory().join("player");
+    library.compile(&player("player.c"), &program, &["-O2"])?;
+    Ok(Command::new(program))
+}
+
+/// A Python environment with the optimised package.
+pub(crate) fn python() -> Result<Python, String> {
+    let out = directory().join("wheel");
+    // The directory must contain only the new wheel.
+    let _ = fs::remove_dir_all(&out);
+    Python::of_machine().install(&wheel("release", &out)?, &directory().join("package"))
+}
+
+/// A Python environment with another package. It is created once and then reused.
+pub(crate) fn peer(name: &str, wants: &[&str]) -> Result<Python, String> {
+    let place = directory().join(name);
+    let (python, stamp) = (Python::at(&place.join("bin/python")), place.join("installed"));
+    if !stamp.exists() {
+        eprintln!("bringing {name} from PyPI, once ...");
+        Python::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
+        let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
+        python.run(pip.into_iter().chain(wants.iter().copied()))?;
+        fs::write(&stamp, "").map_err(|error| error.to_string())?;
+    }
+    Ok(python)
+}
+
+/// A benchmark process in Python.
+pub(crate) fn python_player(python: &Python, script: &str) -> Command {
+    let mut command = python.command();
+    command.arg(player(script));
+    command
+}

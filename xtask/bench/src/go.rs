@@ -1,0 +1,241 @@
+//! `cargo xtask bench --go`: compares this library with the Go package `go-core/etcd`, in turns, on one server.
+//!
+//! - [`rows`]: the measured operations, how often each runs, and our targets
+//! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package
+//! - [`process`]: the processor time and memory of the two processes
+//! - [`table`]: formats the results for a terminal and for `docs/performance.md`
+
+mod ours;
+mod process;
+mod rows;
+mod table;
+
+use std::env;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use etcd_client::{Client as Plain, Txn, TxnOp};
+use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
+use tokio::task::JoinSet;
+
+use super::player::Player;
+use super::work::{VALUE, told};
+use crate::Outcome;
+use rows::{Kind, ROWS, Row, registration_rounds};
+use table::{Line, Table};
+
+const REGISTRATIONS: usize = 10_000;
+/// How long to wait after the registrations before measuring. A renewal is due at a third of the TTL of 15 s; the Go
+/// package sends the first one at once.
+const SETTLED: Duration = Duration::from_secs(5);
+/// How long to measure: two renewals of each registration.
+const STEADY: Duration = Duration::from_secs(10);
+
+#[derive(clap::Args)]
+#[group(id = "go_options", requires = "go", multiple = true)]
+pub(crate) struct Options {
+    /// With --go: of how many rounds the median is taken
+    #[arg(long, default_value_t = 9, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1000))]
+    rounds: usize,
+    /// With --go: only these rows
+    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.operation)))]
+    rows: Vec<String>,
+    /// With --go: print the table of docs/performance.md
+    #[arg(long)]
+    markdown: bool,
+}
+
+impl Options {
+    fn has(&self, row: &Row) -> bool {
+        self.rows.is_empty() || self.rows.iter().any(|name| name == row.operation)
+    }
+}
+
+/// Runs this process as the one that uses our library.
+pub(crate) async fn play(prefix: &str, endpoint: &str) -> Outcome {
+    ours::run(prefix, endpoint).await
+}
+
+pub(crate) async fn run(options: &Options) -> Outcome {
+    if let Some(why) = go::lacks() {
+        return Err(why);
+    }
+    let etcd = Etcd::locate()?;
+    let program = go::agent()?;
+    // With fsync and etcd's default timing, as users run it.
+    let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+    let endpoint = server.endpoint();
+    let plain = Plain::connect([endpoint.as_str()], None).await.map_err(told)?;
+
+    for prefix in ["/ours", "/go"] {
+        prepare(&plain, prefix).await?;
+    }
+    let programs = Programs { ours: env::current_exe().map_err(told)?, go: program, endpoint };
+    let table = Table::new(etcd, options.rounds, options.markdown);
+    // Each row is printed when it is ready, so that a failure loses no other row.
+    print!("{}", table.head());
+    let mut players = programs.start()?;
+    let mut failed = Vec::new();
+    for row in ROWS.iter().filter(|row| options.has(row)) {
+        eprintln!("{} ...", row.operation);
+        match measure(row, options.rounds, &programs, &mut players, &plain).await {
+            Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
+            Err(why) => {
+                print!("{}", table.failed(row, &why));
+                failed.push(row.operation);
+                // The one that has failed may have ended.
+                players = programs.start()?;
+            }
+        }
+    }
+    if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(", "))) }
+}
+
+/// What starts the processes that are compared.
+struct Programs {
+    ours: PathBuf,
+    go: PathBuf,
+    endpoint: String,
+}
+
+impl Programs {
+    fn start(&self) -> Result<[Player; 2], String> {
+        let mut ours = Command::new(&self.ours);
+        ours.args(["--player", "/ours", &self.endpoint]);
+        let mut go = Command::new(&self.go);
+        go.args(["bench", "/go", &self.endpoint]);
+        Ok([Player::start("ours", ours)?, Player::start("the Go package", go)?])
+    }
+}
+
+/// Measures an operation. The result also has remarks on what went wrong afterwards.
+async fn measure(
+    row: &'static Row,
+    rounds: usize,
+    programs: &Programs,
+    players: &mut [Player; 2],
+    plain: &Plain,
+) -> Result<(Vec<Line>, Vec<String>), String> {
+    let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
+    let mut remarks = Vec::new();
+    if let Some(before) = row.before {
+        players.iter_mut().try_for_each(|player| player.ask(before, 1).map(drop))?;
+    }
+    let rounds = if row.kind == Kind::Registrations { registration_rounds(rounds) } else { rounds };
+    for round in 0..=rounds {
+        let measured = match row.kind {
+            // Each round has new processes, because their memory is measured.
+            Kind::Registrations if round == 0 => continue,
+            Kind::Registrations => registrations(programs.start()?, round, &mut remarks).await?,
+            Kind::Times | Kind::Events => in_turn(row, players, plain, round).await?,
+        };
+        // Round 0 is a warm-up.
+        if round > 0 {
+            for (side, measured) in measured.into_iter().enumerate() {
+                lines.iter_mut().zip(measured).for_each(|(line, measured)| line.add(side, measured));
+            }
+        }
+    }
+    Ok((lines, remarks))
+}
+
+/// The measurements of one side in one round: the samples for each line of the table, in seconds or bytes.
+type Measured = Vec<Vec<f64>>;
+
+/// Measures both sides one after the other. Each round starts with the other side.
+async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usize) -> Result<[Measured; 2], String> {
+    let mut measured = [Vec::new(), Vec::new()];
+    for place in 0..2 {
+        let side = (round + place) % 2;
+        let player = &mut players[side];
+        measured[side] = match row.kind {
+            Kind::Events => {
+                let cpu = process::cpu(player.id())?;
+                player.order(row.operation, row.count)?;
+                write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
+                let took = player.answer()?[0];
+                let each = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
+                vec![each(took), each(process::cpu(player.id())? - cpu)]
+            }
+            _ => vec![player.ask(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
+        };
+    }
+    Ok(measured)
+}
+
+/// Both sides register one after the other. Then both are measured at the same time while they keep their
+/// registrations.
+///
+/// If one of them then fails to deregister its instances, for example because their leases have expired on a busy
+/// machine, that is a remark: everything was measured.
+async fn registrations(
+    mut players: [Player; 2],
+    round: usize,
+    remarks: &mut Vec<String>,
+) -> Result<[Measured; 2], String> {
+    let mut took = [Duration::ZERO; 2];
+    for place in 0..2 {
+        let side = (round + place) % 2;
+        took[side] = players[side].ask("register_all", REGISTRATIONS)?[0];
+    }
+    tokio::time::sleep(SETTLED).await;
+    let ids = players.each_ref().map(Player::id);
+    let before = [process::cpu(ids[0])?, process::cpu(ids[1])?];
+    tokio::time::sleep(STEADY).await;
+    let mut measured = [Vec::new(), Vec::new()];
+    for side in 0..2 {
+        let cpu = process::cpu(ids[side])? - before[side];
+        let memory = process::memory(ids[side])?;
+        measured[side] = vec![vec![took[side].as_secs_f64()], vec![memory as f64], vec![cpu.as_secs_f64()]];
+    }
+    for player in &mut players {
+        if let Err(why) = player.ask("deregister_all", REGISTRATIONS) {
+            remarks.push(format!("round {round}: not all instances were deregistered: {why}"));
+        }
+    }
+    Ok(measured)
+}
+
+/// Writes what the players need: a key, a held lock, a service with 10,000 instances, and another one with one
+/// instance.
+async fn prepare(plain: &Plain, prefix: &str) -> Outcome {
+    let put = |key: &str, value: String| TxnOp::put(format!("{prefix}/{key}"), value, None);
+    let mut puts = vec![
+        put("key", VALUE.to_owned()),
+        put("locks/held/1", String::new()),
+        put("services/events/first", instance("events", "first", 0)),
+    ];
+    puts.extend((0..10_000).map(|n| put(&format!("services/many/{n}"), instance("many", &n.to_string(), n))));
+    for puts in puts.chunks(100) {
+        plain.kv_client().txn(Txn::new().and_then(puts)).await.map_err(told)?;
+    }
+    Ok(())
+}
+
+fn instance(name: &str, id: &str, port: usize) -> String {
+    format!(r#"{{"id":"{id}","name":"{name}","address":"10.0.0.5:{port}","metadata":{{"zone":"a"}}}}"#)
+}
+
+/// Writes the events as fast as etcd accepts them, each with its own request.
+async fn write_events(plain: &Plain, prefix: &str, count: usize, round: usize) -> Outcome {
+    const WRITERS: usize = 50;
+    let mut writers = JoinSet::new();
+    for writer in 0..WRITERS {
+        let mut kv = plain.kv_client();
+        let prefix = prefix.to_owned();
+        writers.spawn(async move {
+            for n in (writer..count).step_by(WRITERS) {
+                let key = format!("{prefix}/services/events/{n}");
+                // The port changes in each round, because the watches do not report an instance that is written again
+                // unchanged.
+                kv.put(key, instance("events", &n.to_string(), round), None).await?;
+            }
+            Ok::<_, etcd_client::Error>(())
+        });
+    }
+    while let Some(written) = writers.join_next().await {
+        written.map_err(told)?.map_err(told)?;
+    }
+    Ok(())
+}

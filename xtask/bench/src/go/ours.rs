@@ -1,0 +1,220 @@
+//! The process that uses this library. It runs the same operations as `tests/interop/go/bench.go` with the Go package.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::{Duration, Instant};
+
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, EtcdSource, Registration, ServiceWatch};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader, stdin};
+
+use crate::Outcome;
+use crate::hand_over::Baton;
+use crate::measure::Round;
+use crate::work::{TTL, VALUE, together, told};
+
+const SERVICE_TTL: Duration = Duration::from_secs(15);
+const CONCURRENT: usize = 32;
+const CONTENDERS: usize = 16;
+const REGISTRARS: usize = 50;
+
+struct Bench {
+    client: Client,
+    registered: Vec<Registration>,
+    watch: Option<ServiceWatch>,
+    /// The sources are kept, because a source remembers what is stored. A program that keeps running has the same
+    /// advantage.
+    sources: HashMap<String, EtcdSource>,
+    saves: usize,
+}
+
+/// For each line `OPERATION N` on the standard input, runs the operation N times and prints how many nanoseconds each
+/// call took, as a JSON array.
+pub(super) async fn run(prefix: &str, endpoint: &str) -> Outcome {
+    let client = Client::connect(ClientConfig::new([endpoint]).prefix(prefix)).await.map_err(told)?;
+    let mut bench = Bench { client, registered: Vec::new(), watch: None, sources: HashMap::new(), saves: 0 };
+    // Do not block while reading, because leases are renewed in the meantime.
+    let mut lines = BufReader::new(stdin()).lines();
+    while let Some(line) = lines.next_line().await.map_err(told)? {
+        let (operation, count) = line.split_once(' ').ok_or("no number")?;
+        let took = bench.measure(operation, count.parse().map_err(told)?).await?;
+        println!("{}", Value::from_iter(took.iter().map(|took| took.as_nanos() as u64)));
+    }
+    Ok(())
+}
+
+impl Bench {
+    async fn measure(&mut self, operation: &str, count: usize) -> Round {
+        let client = &self.client;
+        let (kv, key) = (client.kv(), client.key(["key"]));
+        match operation {
+            "get" => times(count, async || kv.get(&*key).await).await,
+            "put" => times(count, async || kv.put(&*key, VALUE).await).await,
+            "gets" => {
+                let reader = |_| {
+                    let (kv, key) = (kv.clone(), key.clone());
+                    async move {
+                        let mut took = Vec::new();
+                        for _ in 0..count / CONCURRENT {
+                            let began = Instant::now();
+                            kv.get(&*key).await.map_err(told)?;
+                            took.push(began.elapsed());
+                        }
+                        Ok(took)
+                    }
+                };
+                together(CONCURRENT, reader).await
+            }
+            "lock" => times(count, async || client.lock("free", TTL).await?.unlock().await).await,
+            "try_lock" => {
+                let attempt = async || match client.try_lock("held", TTL).await {
+                    Ok(None) => Ok(()),
+                    Ok(Some(_)) => Err("a held lock was acquired".to_owned()),
+                    Err(error) => Err(error.to_string()),
+                };
+                times(count, attempt).await
+            }
+            "hand_over" => self.hand_over(count).await,
+            "campaign" => times(count, async || client.campaign("free", VALUE, TTL).await?.resign().await).await,
+            "register" => {
+                let turn = async || client.register(instance("one", 0), SERVICE_TTL).await?.deregister().await;
+                times(count, turn).await
+            }
+            "discover" => {
+                let discover = async || match client.discover("many").await {
+                    Ok(found) if found.instances.len() == 10_000 => Ok(()),
+                    Ok(found) => Err(format!("{} instances", found.instances.len())),
+                    Err(error) => Err(error.to_string()),
+                };
+                times(count, discover).await
+            }
+            "watch" => {
+                let mut watch = client.watch_service("events").map_err(told)?;
+                // The first event is the existing instance. From then on, each event is a change.
+                watch.next().await.map_err(told)?;
+                self.watch = Some(watch);
+                Ok(Vec::new())
+            }
+            "events" => {
+                let watch = self.watch.as_mut().ok_or("no watch")?;
+                let began = Instant::now();
+                for _ in 0..count {
+                    watch.next().await.map_err(told)?;
+                }
+                Ok(vec![began.elapsed()])
+            }
+            "save_10" | "save_100" | "save_one" | "save_recorded" => self.save(operation, count).await,
+            "load_10" | "load_100" => {
+                let source = self.source(&operation.replace("load", "save"))?;
+                times(count, async || source.load().await).await
+            }
+            "register_all" => self.register_all(count).await,
+            "deregister_all" => self.deregister_all().await,
+            _ => Err(format!("no such operation: {operation}")),
+        }
+    }
+
+    /// Measures from the start of an unlock until the next owner has the lock. Each owner queues again immediately.
+    async fn hand_over(&self, count: usize) -> Round {
+        let baton = Baton::default();
+        let contender = |_| {
+            let (client, baton) = (self.client.clone(), baton.clone());
+            async move {
+                let mut took = Vec::new();
+                for _ in 0..count / CONTENDERS {
+                    let lock = client.lock("shared", TTL).await.map_err(told)?;
+                    took.extend(baton.passed_on());
+                    lock.unlock().await.map_err(told)?;
+                }
+                Ok(took)
+            }
+        };
+        together(CONTENDERS, contender).await
+    }
+
+    async fn register_all(&mut self, count: usize) -> Round {
+        let began = Instant::now();
+        let each = count / REGISTRARS;
+        let mut registrars = tokio::task::JoinSet::new();
+        for place in 0..REGISTRARS {
+            let client = self.client.clone();
+            registrars.spawn(async move {
+                let mut registered = Vec::with_capacity(each);
+                for n in place * each..(place + 1) * each {
+                    registered.push(client.register(instance("all", n), SERVICE_TTL).await?);
+                }
+                Ok::<_, gocore_etcd_core::Error>(registered)
+            });
+        }
+        self.registered.reserve_exact(count);
+        while let Some(registered) = registrars.join_next().await {
+            self.registered.extend(registered.map_err(told)?.map_err(told)?);
+        }
+        Ok(vec![began.elapsed()])
+    }
+
+    async fn deregister_all(&mut self) -> Round {
+        let each = self.registered.len().div_ceil(REGISTRARS).max(1);
+        let mut registrars = tokio::task::JoinSet::new();
+        while !self.registered.is_empty() {
+            let registered = self.registered.split_off(self.registered.len().saturating_sub(each));
+            registrars.spawn(async move {
+                for registration in registered {
+                    registration.deregister().await?;
+                }
+                Ok::<_, gocore_etcd_core::Error>(())
+            });
+        }
+        while let Some(deregistered) = registrars.join_next().await {
+            deregistered.map_err(told)?.map_err(told)?;
+        }
+        Ok(Vec::new())
+    }
+
+    fn source(&mut self, name: &str) -> Result<EtcdSource, String> {
+        if !self.sources.contains_key(name) {
+            self.sources.insert(name.to_owned(), self.client.config_source(name).map_err(told)?);
+        }
+        Ok(self.sources[name].clone())
+    }
+
+    /// Saves a document with new values each time; `save_one` changes one value of 100.
+    async fn save(&mut self, operation: &str, count: usize) -> Round {
+        let leaves = if operation == "save_10" { 10 } else { 100 };
+        let mut source = self.source(operation)?;
+        if operation == "save_recorded" {
+            source = source.with_history(gocore_etcd_core::config::HistoryOptions::default()).map_err(told)?;
+        }
+        let saves = &mut self.saves;
+        let save = async || {
+            *saves += 1;
+            let document = Document::from_serialize(&settings(leaves, *saves, operation == "save_one"))?;
+            source.save(&document).await
+        };
+        times(count, save).await
+    }
+}
+
+fn instance(name: &str, n: usize) -> Descriptor {
+    Descriptor::new(name, n.to_string(), format!("10.0.0.5:{n}")).with_metadata("zone", "a")
+}
+
+/// Ten values in each section, half of them strings and half of them numbers.
+fn settings(leaves: usize, version: usize, change_one: bool) -> BTreeMap<String, BTreeMap<String, Value>> {
+    let mut sections = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for n in 0..leaves {
+        let version = if change_one && n != 0 { 0 } else { version };
+        let value = if n % 2 == 0 { json!(format!("value {version} of {n}")) } else { json!(version + n) };
+        sections.entry(format!("section{}", n / 10)).or_default().insert(format!("leaf{n}"), value);
+    }
+    sections
+}
+
+async fn times<T, E: ToString>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
+    let mut took = Vec::with_capacity(count);
+    for _ in 0..count {
+        let began = Instant::now();
+        operation().await.map_err(told)?;
+        took.push(began.elapsed());
+    }
+    Ok(took)
+}

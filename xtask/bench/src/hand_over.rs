@@ -1,0 +1,166 @@
+//! Measures how long a lock takes to go from one owner to the next, among 16 waiters: with a queue that only gets
+//! shorter, and with former owners that queue again.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use etcd_client::{Client as Plain, GetOptions, LockOptions};
+use gocore_etcd_core::Client;
+
+use super::measure::Work;
+use super::work::{TTL, VALUE, lease, together, told};
+
+const WAITERS: usize = 16;
+
+/// One lease for each waiter. With a shared lease, etcd's lock service would treat them as one owner.
+pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>, String> {
+    let mut leases = Vec::new();
+    for _ in 0..WAITERS {
+        leases.push(lease(plain).await?);
+    }
+    Ok(leases)
+}
+
+/// All waiters are in the queue before the first release. Measures from the start of a release until the next owner has
+/// the lock.
+pub(crate) fn ours_in_line(ours: &Client, plain: &Plain) -> impl Work {
+    async move |until| {
+        let mut all = Vec::new();
+        while Instant::now() < until {
+            let head = ours.lock("in line", TTL).await.map_err(told)?;
+            let baton = Baton::default();
+            let waiter = |_| {
+                let (ours, baton) = (ours.clone(), baton.clone());
+                async move {
+                    let lock = ours.lock("in line", TTL).await.map_err(told)?;
+                    let took = baton.passed_on().into_iter().collect();
+                    lock.unlock().await.map_err(told)?;
+                    Ok(took)
+                }
+            };
+            let begin = async {
+                all_queued(plain, "/go-core/locks/in line/").await?;
+                baton.passed_on();
+                head.unlock().await.map_err(told)
+            };
+            let (took, ()) = tokio::try_join!(together(WAITERS, waiter), begin)?;
+            all.extend(took);
+        }
+        Ok(all)
+    }
+}
+
+/// The same with etcd's own lock service.
+pub(crate) fn plain_in_line(plain: &Plain, leases: Vec<i64>, head: i64) -> impl Work {
+    async move |until| {
+        let mut locks = plain.lock_client();
+        let options = |lease| Some(LockOptions::new().with_lease(lease));
+        let mut all = Vec::new();
+        while Instant::now() < until {
+            let head = locks.lock("/bench/in line", options(head)).await.map_err(told)?;
+            let baton = Baton::default();
+            let waiter = |place: usize| {
+                let (mut locks, baton, lease) = (plain.lock_client(), baton.clone(), leases[place]);
+                async move {
+                    let lock = locks.lock("/bench/in line", options(lease)).await.map_err(told)?;
+                    let took = baton.passed_on().into_iter().collect();
+                    locks.unlock(lock.key()).await.map_err(told)?;
+                    Ok(took)
+                }
+            };
+            let begin = async {
+                all_queued(plain, "/bench/in line/").await?;
+                baton.passed_on();
+                plain.lock_client().unlock(head.key()).await.map_err(told)
+            };
+            let (took, _) = tokio::try_join!(together(WAITERS, waiter), begin)?;
+            all.extend(took);
+        }
+        Ok(all)
+    }
+}
+
+/// Waits until the owner and all waiters have their keys in etcd.
+async fn all_queued(plain: &Plain, queue: &str) -> Result<(), String> {
+    let mut kv = plain.kv_client();
+    let count = || Some(GetOptions::new().with_prefix().with_count_only());
+    while kv.get(queue, count()).await.map_err(told)?.count() <= WAITERS as i64 {}
+    // Give them time to start their watches.
+    tokio::time::sleep(Duration::from_millis(5)).await;
+    Ok(())
+}
+
+/// Each owner queues again right after its release, so that etcd handles new entries and releases at the same time.
+pub(crate) fn ours(ours: &Client) -> impl Work {
+    async move |until| {
+        let baton = Baton::default();
+        let runner = |_| {
+            let (ours, baton) = (ours.clone(), baton.clone());
+            async move {
+                let mut took = Vec::new();
+                while Instant::now() < until {
+                    let lock = ours.lock("passed on", TTL).await.map_err(told)?;
+                    took.extend(baton.passed_on());
+                    lock.unlock().await.map_err(told)?;
+                }
+                Ok(took)
+            }
+        };
+        together(WAITERS, runner).await
+    }
+}
+
+/// The same with etcd's own lock service.
+pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
+    async move |until| {
+        let baton = Baton::default();
+        let runner = |place: usize| {
+            let (mut locks, baton, lease) = (plain.lock_client(), baton.clone(), leases[place]);
+            async move {
+                let mut took = Vec::new();
+                while Instant::now() < until {
+                    let options = LockOptions::new().with_lease(lease);
+                    let lock = locks.lock("/bench/passed on", Some(options)).await.map_err(told)?;
+                    took.extend(baton.passed_on());
+                    locks.unlock(lock.key()).await.map_err(told)?;
+                }
+                Ok(took)
+            }
+        };
+        together(WAITERS, runner).await
+    }
+}
+
+/// The minimum that a hand-over needs: a write, its event, and a read that confirms it.
+pub(crate) async fn floor(plain: &Plain) -> Result<impl Work, String> {
+    const KEY: &str = "/bench/event";
+    let mut events = plain.watch_client().watch(KEY, None).await.map_err(told)?;
+    // The first message confirms that the watch was created.
+    events.message().await.map_err(told)?;
+    let mut kv = plain.kv_client();
+    Ok(async move |until| {
+        let mut took = Vec::new();
+        while Instant::now() < until {
+            let mut writer = kv.clone();
+            let began = Instant::now();
+            let put = tokio::spawn(async move { writer.put(KEY, VALUE, None).await });
+            events.message().await.map_err(told)?;
+            kv.get(KEY, None).await.map_err(told)?;
+            took.push(began.elapsed());
+            put.await.map_err(told)?.map_err(told)?;
+        }
+        Ok(took)
+    })
+}
+
+/// The time at which the last owner began its release.
+#[derive(Clone, Default)]
+pub(crate) struct Baton(Arc<Mutex<Option<Instant>>>);
+
+impl Baton {
+    /// To be called by the new owner, right before its own release. Returns the time since the previous release began.
+    pub(crate) fn passed_on(&self) -> Option<Duration> {
+        let given = self.0.lock().unwrap_or_else(PoisonError::into_inner).replace(Instant::now());
+        given.map(|given| given.elapsed())
+    }
+}

@@ -1,0 +1,181 @@
+//! `cargo xtask bench`: measures how long operations take, compared with the plain etcd-client in the same run.
+//!
+//! - [`measure`]: measures the compared clients in turns, so that disturbances of the machine affect all alike
+//! - [`work`]: the measured operations, for this library and for the plain client
+//! - [`hand_over`]: the same for a lock that goes from one owner to the next
+//! - [`scaling`]: operations whose time must not grow with the amount of data
+//! - [`surfaces`]: the same operations through C and Python, and through other Python packages
+//! - [`player`], [`build`]: the processes that run these operations
+//! - [`go`]: the comparison with the Go package, for `--go`
+//! - [`report`]: the tables with their targets, and the JSON output
+
+mod build;
+mod go;
+mod hand_over;
+mod measure;
+mod player;
+mod report;
+mod scaling;
+mod surfaces;
+mod work;
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Parser;
+use etcd_client::Client as Plain;
+use gocore_etcd_core::{Client, ClientConfig};
+use gocore_etcd_tests::{Etcd, Server, ServerOptions};
+use tokio::runtime::{Builder, Runtime};
+
+use measure::{Samples, Work, alternate};
+use report::{Aim, Report, Row};
+
+/// The result of a step. The error is shown to the user.
+type Outcome = Result<(), String>;
+
+/// Measures how long operations take, also with plain etcd-client and other packages.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask bench")]
+struct Options {
+    /// How long each row is measured, all sides together
+    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// Also write the results to this file
+    #[arg(long)]
+    json: Option<PathBuf>,
+    /// Skip the measurements through other languages
+    #[arg(long = "core")]
+    core_only: bool,
+    /// Run only the measurements through other languages
+    #[arg(long = "surfaces", conflicts_with = "core_only")]
+    surfaces_only: bool,
+    /// Run only the comparison with the Go package, in turns on one server
+    #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
+    compares_with_go: bool,
+    #[command(flatten)]
+    go: go::Options,
+    /// Be the process that uses our library in that comparison
+    #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
+    player: Vec<String>,
+}
+
+fn main() -> ExitCode {
+    match run(&Options::parse()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(why) => {
+            eprintln!("xtask bench: {why}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(options: &Options) -> Outcome {
+    if let [prefix, endpoint] = &options.player[..] {
+        // As `#[tokio::main]` makes it.
+        let runtime = Builder::new_multi_thread().enable_all().build().map_err(|error| error.to_string())?;
+        return runtime.block_on(go::play(prefix, endpoint));
+    }
+    if options.compares_with_go {
+        return runtime()?.block_on(go::run(&options.go));
+    }
+    let etcd = Etcd::locate()?;
+    let report = runtime()?.block_on(measure_all(etcd, options))?;
+    print!("{report}");
+    match &options.json {
+        Some(file) => fs::write(file, format!("{:#}\n", report.json())).map_err(|e| format!("{}: {e}", file.display())),
+        None => Ok(()),
+    }
+}
+
+fn runtime() -> Result<Runtime, String> {
+    Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())
+}
+
+async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report, String> {
+    let time = Duration::from_secs(options.seconds);
+    // With fsync and etcd's default timing, as users run it.
+    let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+    let endpoint = server.endpoint();
+    let ours = Client::connect(ClientConfig::new([endpoint.as_str()])).await.map_err(|error| error.to_string())?;
+    let other = Client::connect(ClientConfig::new([endpoint.as_str()])).await.map_err(|error| error.to_string())?;
+    let plain = Plain::connect([endpoint.as_str()], None).await.map_err(|error| error.to_string())?;
+    work::prepare(&plain).await?;
+
+    let rows = match options.surfaces_only {
+        true => Vec::new(),
+        false => measure_core(&ours, &other, &plain, time).await?,
+    };
+    let surfaces = match options.core_only {
+        true => Vec::new(),
+        false => surfaces::measure(&endpoint, &ours, &plain, time).await?,
+    };
+    // Last, because it leaves many keys in etcd.
+    let scalings = match options.surfaces_only {
+        true => Vec::new(),
+        false => scaling::measure(&ours, time).await?,
+    };
+    for client in [&ours, &other] {
+        client.close().await.map_err(|error| error.to_string())?;
+    }
+    Ok(Report { etcd: etcd.to_string(), time, rows, scalings, surfaces })
+}
+
+/// The measurements in Rust, compared with the plain client.
+async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Duration) -> Result<Vec<Row>, String> {
+    let [mine, its] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
+    let mut rows = vec![Row::new("get", mine, its).aim(Aim::OfPlain(1.05))];
+
+    let [mine, its] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
+    rows.push(Row::new("put", mine, its).aim(Aim::OfPlain(1.05)));
+
+    let [mine, its] = alternate("32 gets", time, [&mut work::gets(ours), &mut work::plain_gets(plain)]).await?;
+    rows.push(Row::new("32 concurrent gets", mine, its));
+
+    // The targets that refer to the Go package are scaled by the duration of our put, which is measured in the same
+    // turns.
+    let lease = work::lease(plain).await?;
+    let (mut put, mut two_puts) = (work::put(ours), work::two_puts(plain));
+    let mut its = work::plain_lock(plain, lease);
+    let sides: [&mut dyn Work; 4] = [&mut work::lock(ours), &mut its, &mut two_puts, &mut put];
+    let [mine, its, floor, scale] = alternate("lock", time, sides).await?;
+    let row = Row::new("lock + unlock", mine, its).floor("2 puts", floor.median());
+    rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
+
+    let sharing = gocore_etcd_core::LockOptions::new();
+    for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
+        let [mine, its] = alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
+        rows.push(Row::new(name, mine, its).beside("our plain lock").aim(Aim::OfPlain(1.2)));
+    }
+
+    let mut its = work::plain_campaign(plain, lease);
+    let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut its, &mut two_puts, &mut put];
+    let [mine, its, floor, scale] = alternate("campaign", time, sides).await?;
+    let row = Row::new("campaign + resign", mine, its).floor("2 puts", floor.median());
+    rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
+
+    let held = other.lock(work::HELD, work::TTL).await.map_err(|error| error.to_string())?;
+    let sides: [&mut dyn Work; 3] = [&mut work::try_lock(ours), &mut work::plain_get(plain), &mut put];
+    let [mine, its, scale] = alternate("try", time, sides).await?;
+    let get = its.median();
+    let row = Row::new("contended try_lock", mine, its).beside("a get").floor("1 get", get);
+    rows.push(row.aim(Aim::of_go(0.1, 3.8, &scale)));
+    held.unlock().await.map_err(|error| error.to_string())?;
+
+    let leases = hand_over::leases(plain).await?;
+    let mut floor = hand_over::floor(plain).await?;
+    let mut its = hand_over::plain_in_line(plain, leases.clone(), lease);
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_in_line(ours, plain), &mut its, &mut floor, &mut put];
+    let [mine, its, bare, scale] = alternate("hand-over", time, sides).await?;
+    let row = Row::new("hand-over, 16 waiters", mine, its).floor("put + event + get", bare.median());
+    rows.push(row.aim(Aim::of_go(0.4, 3.2, &scale)));
+
+    let mut its = hand_over::plain(plain, leases);
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut its, &mut floor, &mut put];
+    let [mine, its, bare, scale] = alternate("hand-over again", time, sides).await?;
+    let row = Row::new("…, queueing again", mine, its).floor("put + event + get", bare.median());
+    rows.push(row.aim(Aim::of_go(0.4, 3.2, &scale)));
+    Ok(rows)
+}

@@ -1,0 +1,141 @@
+//! A player is a process that runs the measured operations, usually in another language. It reads commands from its
+//! standard input.
+//!
+//! The programs are in `xtask/bench/clients`; `player.c` describes the protocol.
+
+use std::fmt::Display;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use etcd_client::{Client as Plain, Txn, TxnOp};
+use tokio::task::JoinSet;
+
+use super::measure::{Round, Work};
+use super::work::{VALUE, told};
+
+/// The number of events in one round. It is less than a watch buffers for a slow consumer.
+const EVENTS: usize = 2000;
+/// The number of events in one transaction.
+const EVENTS_AT_ONCE: usize = 100;
+
+pub(crate) struct Player {
+    name: &'static str,
+    child: Child,
+    orders: Option<ChildStdin>,
+    answers: BufReader<ChildStdout>,
+    /// Passes the standard error on, and returns its most telling line.
+    errors: Option<JoinHandle<String>>,
+}
+
+impl Player {
+    pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Player, String> {
+        let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+        let mut child = spawned.map_err(|error| format!("{name}: {error}"))?;
+        let (orders, answers) = (child.stdin.take(), child.stdout.take());
+        let answers = BufReader::new(answers.ok_or("no pipe")?);
+        let errors = BufReader::new(child.stderr.take().ok_or("no pipe")?);
+        let errors = Some(thread::spawn(move || pass_on(errors)));
+        Ok(Player { name, child, orders, answers, errors })
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        self.name
+    }
+
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Sends a command and waits for the answer.
+    pub(crate) fn ask(&mut self, what: &str, number: usize) -> Round {
+        self.order(what, number)?;
+        self.answer()
+    }
+
+    pub(crate) fn order(&mut self, what: &str, number: impl Display) -> Result<(), String> {
+        let Some(orders) = &mut self.orders else { return Err(format!("{}: it was ended", self.name)) };
+        writeln!(orders, "{what} {number}").map_err(|error| format!("{}: {what}: {error}", self.name))
+    }
+
+    pub(crate) fn answer(&mut self) -> Round {
+        let mut line = String::new();
+        let read = self.answers.read_line(&mut line);
+        let nanos: Vec<u64> = read
+            .map_err(|error| error.to_string())
+            .and_then(|length| if length == 0 { Err(self.ended()) } else { Ok(()) })
+            .and_then(|()| serde_json::from_str(&line).map_err(|error| error.to_string()))
+            .map_err(|error| format!("{}: {error}", self.name))?;
+        Ok(nanos.into_iter().map(Duration::from_nanos).collect())
+    }
+
+    /// Why the process has ended, which has closed its standard output.
+    fn ended(&mut self) -> String {
+        self.orders = None;
+        let status = self.child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
+        let said = self.errors.take().and_then(|errors| errors.join().ok()).unwrap_or_default();
+        format!("{said} ({status})")
+    }
+
+    /// Repeats `get`, `gets` or `lock` in each round.
+    pub(crate) fn work(&mut self, what: &'static str) -> impl Work + '_ {
+        async move |until: Instant| {
+            self.order(what, until.saturating_duration_since(Instant::now()).as_millis())?;
+            self.answer()
+        }
+    }
+
+    /// Measures the processor time per event, in a burst of events that `writer` writes. Each player watches its own
+    /// prefix, so that it is idle while others are measured.
+    pub(crate) fn events<'a>(&'a mut self, writer: &'a Plain) -> Result<impl Work + 'a, String> {
+        let place = self.child.id();
+        self.order("watch", place)?;
+        self.answer()?;
+        Ok(async move |_| {
+            self.order("events", EVENTS)?;
+            burst(writer, place).await?;
+            let took = self.answer()?;
+            Ok(took.into_iter().map(|took| took / EVENTS as u32).collect())
+        })
+    }
+}
+
+/// Prints what the process says on its standard error. Returns the message of a panic in Go, else the last line.
+fn pass_on(errors: impl BufRead) -> String {
+    let mut told = String::new();
+    for line in errors.lines().map_while(Result::ok) {
+        eprintln!("{line}");
+        if !told.starts_with("panic: ") && !line.trim().is_empty() {
+            told = line;
+        }
+    }
+    told
+}
+
+impl Drop for Player {
+    fn drop(&mut self) {
+        // The process ends when its standard input is closed.
+        self.orders = None;
+        let _ = self.child.wait();
+    }
+}
+
+/// Writes the events of one round, as fast as etcd accepts them.
+async fn burst(writer: &Plain, place: u32) -> Result<(), String> {
+    let mut writes = JoinSet::new();
+    for number in 0..EVENTS / EVENTS_AT_ONCE {
+        let mut kv = writer.kv_client();
+        let puts = (0..EVENTS_AT_ONCE)
+            .map(|event| TxnOp::put(format!("/bench/events/{place}/{}", number * EVENTS_AT_ONCE + event), VALUE, None));
+        let txn = Txn::new().and_then(puts.collect::<Vec<_>>());
+        writes.spawn(async move { kv.txn(txn).await });
+    }
+    while let Some(write) = writes.join_next().await {
+        write.map_err(told)?.map_err(told)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

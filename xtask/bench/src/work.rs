@@ -1,0 +1,208 @@
+//! The measured operations, for this library and for the plain etcd-client.
+
+use std::time::{Duration, Instant};
+
+use etcd_client::{Client as Plain, LockOptions, ResignOptions};
+use gocore_etcd_core::{Client, Descriptor, Op, ServiceView, Txn};
+use tokio::task::JoinSet;
+
+use super::measure::{Round, Work, repeat};
+
+/// So long that no lock expires during the benchmark.
+pub(crate) const TTL: Duration = Duration::from_secs(60);
+/// The lock that is held by another client while `try_lock` is measured.
+pub(crate) const HELD: &str = "held";
+
+const KEY: &str = "/bench/key";
+/// The value that is written.
+pub(crate) const VALUE: &str = "a value of thirty-two characters";
+const GETS: usize = 32;
+
+/// Writes the key that the gets read.
+pub(crate) async fn prepare(plain: &Plain) -> Result<(), String> {
+    plain.kv_client().put(KEY, VALUE, None).await.map(drop).map_err(told)
+}
+
+/// A lease for the plain client's locks. Its TTL of 24 hours is longer than the server runs.
+pub(crate) async fn lease(plain: &Plain) -> Result<i64, String> {
+    plain.lease_client().grant(24 * 3600, None).await.map(|lease| lease.id()).map_err(told)
+}
+
+pub(crate) fn get(ours: &Client) -> impl Work {
+    let kv = ours.kv();
+    async move |until| repeat(until, async || kv.get(KEY).await.map(drop)).await
+}
+
+pub(crate) fn plain_get(plain: &Plain) -> impl Work {
+    let mut kv = plain.kv_client();
+    async move |until| repeat(until, async || kv.get(KEY, None).await.map(drop)).await
+}
+
+pub(crate) fn put(ours: &Client) -> impl Work {
+    let kv = ours.kv();
+    async move |until| repeat(until, async || kv.put(KEY, VALUE).await.map(drop)).await
+}
+
+pub(crate) fn plain_put(plain: &Plain) -> impl Work {
+    let mut kv = plain.kv_client();
+    async move |until| repeat(until, async || kv.put(KEY, VALUE, None).await.map(drop)).await
+}
+
+/// The minimum that a lock and its unlock need: two writes.
+pub(crate) fn two_puts(plain: &Plain) -> impl Work {
+    let mut kv = plain.kv_client();
+    async move |until| {
+        let twice = async || {
+            kv.put(KEY, VALUE, None).await?;
+            kv.put(KEY, VALUE, None).await.map(drop)
+        };
+        repeat(until, twice).await
+    }
+}
+
+// Without `repeat`, because the compiler cannot see that its future is `Send`, which a task requires.
+pub(crate) fn gets(ours: &Client) -> impl Work {
+    let kv = ours.kv();
+    async move |until| {
+        let reader = |_| {
+            let kv = kv.clone();
+            async move {
+                let mut took = Vec::new();
+                while Instant::now() < until {
+                    let began = Instant::now();
+                    kv.get(KEY).await.map_err(told)?;
+                    took.push(began.elapsed());
+                }
+                Ok(took)
+            }
+        };
+        together(GETS, reader).await
+    }
+}
+
+pub(crate) fn plain_gets(plain: &Plain) -> impl Work {
+    let kv = plain.kv_client();
+    async move |until| {
+        let reader = |_| {
+            let mut kv = kv.clone();
+            async move {
+                let mut took = Vec::new();
+                while Instant::now() < until {
+                    let began = Instant::now();
+                    kv.get(KEY, None).await.map_err(told)?;
+                    took.push(began.elapsed());
+                }
+                Ok(took)
+            }
+        };
+        together(GETS, reader).await
+    }
+}
+
+pub(crate) fn lock(ours: &Client) -> impl Work {
+    async move |until| repeat(until, async || ours.lock("free", TTL).await?.unlock().await).await
+}
+
+/// A reader, or a permit of a semaphore.
+pub(crate) fn shared_lock(ours: &Client, options: gocore_etcd_core::LockOptions) -> impl Work {
+    async move |until| repeat(until, async || ours.lock_with("free", TTL, options).await?.unlock().await).await
+}
+
+/// etcd's own lock service.
+pub(crate) fn plain_lock(plain: &Plain, lease: i64) -> impl Work {
+    let mut locks = plain.lock_client();
+    async move |until| {
+        let turn = async || {
+            let lock = locks.lock("/bench/free", Some(LockOptions::new().with_lease(lease))).await?;
+            locks.unlock(lock.key()).await.map(drop)
+        };
+        repeat(until, turn).await
+    }
+}
+
+pub(crate) fn campaign(ours: &Client) -> impl Work {
+    async move |until| repeat(until, async || ours.campaign("led", VALUE, TTL).await?.resign().await).await
+}
+
+/// etcd's own election service.
+pub(crate) fn plain_campaign(plain: &Plain, lease: i64) -> impl Work {
+    let mut elections = plain.election_client();
+    async move |until| {
+        let turn = async || {
+            let mut won = elections.campaign("/bench/led", VALUE, lease).await?;
+            elections.resign(won.take_leader().map(|leader| ResignOptions::new().with_leader(leader))).await.map(drop)
+        };
+        repeat(until, turn).await
+    }
+}
+
+pub(crate) fn try_lock(ours: &Client) -> impl Work {
+    async move |until| {
+        let attempt = async || match ours.try_lock(HELD, TTL).await {
+            Ok(None) => Ok(()),
+            Ok(Some(_)) => Err("a held lock was given to another".to_owned()),
+            Err(error) => Err(error.to_string()),
+        };
+        repeat(until, attempt).await
+    }
+}
+
+/// How many instances the service "bench" has.
+const INSTANCES: usize = 1_000;
+
+/// A view of the service "bench", after its instances were written.
+pub(crate) async fn view(ours: &Client) -> Result<ServiceView, String> {
+    view_of(ours, "bench", INSTANCES).await
+}
+
+/// A view of a service, after its instances were written. `count` is a multiple of 100.
+pub(crate) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView, String> {
+    for first in (0..count).step_by(100) {
+        let instance = |n: usize| {
+            let value = format!(r#"{{"id":"{n}","name":"{name}","address":"10.0.0.5:{n}","metadata":{{"zone":"a"}}}}"#);
+            Op::put(ours.key(["services", name, &n.to_string()]), value)
+        };
+        ours.kv().commit((first..first + 100).map(instance).fold(Txn::new(), Txn::then)).await.map_err(told)?;
+    }
+    let view = ours.service_view(name).map_err(told)?;
+    view.wait_synced(count).await.map_err(told)?;
+    Ok(view)
+}
+
+pub(crate) fn pick(view: &ServiceView) -> impl Work {
+    picks(|| view.pick())
+}
+
+/// The average time of 1,000 picks, because a single one is as short as reading the clock.
+pub(crate) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
+    const PICKS: u32 = 1_000;
+    async move |until| {
+        let mut took = Vec::new();
+        while Instant::now() < until {
+            let began = Instant::now();
+            for _ in 0..PICKS {
+                std::hint::black_box(pick());
+            }
+            took.push(began.elapsed() / PICKS);
+        }
+        Ok(took)
+    }
+}
+
+/// Runs `count` tasks at the same time and returns the results of all.
+pub(crate) async fn together<F>(count: usize, one: impl Fn(usize) -> F) -> Round
+where
+    F: Future<Output = Round> + Send + 'static,
+{
+    let mut tasks: JoinSet<Round> = (0..count).map(one).collect();
+    let mut all = Vec::new();
+    while let Some(done) = tasks.join_next().await {
+        all.extend(done.map_err(told)??);
+    }
+    Ok(all)
+}
+
+/// An error as a text.
+pub(crate) fn told(error: impl ToString) -> String {
+    error.to_string()
+}

@@ -1,0 +1,128 @@
+//! The fourth act, configuration: two programs watch a YAML file with an overlay in etcd. Programs in other languages
+//! change the overlay. Both watchers see each change, and a value of the wrong type changes nothing.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::environment::Environment;
+use super::output::{Output, PendingLine, Who, print_in_order};
+use super::verdict::Verdict;
+use super::workers::{Workers, number, text, time};
+use crate::Outcome;
+
+const NAME: &str = "shop";
+
+const FOLLOWERS: [usize; 2] = [0, 3];
+const SAVERS: [usize; 2] = [1, 2];
+
+/// Runs the act. Fails if it could not finish.
+pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict, String> {
+    let names = workers.names();
+    let directory = tempfile::tempdir().map_err(|error| error.to_string())?;
+    let file = format!("{}/{NAME}.yaml, the base", directory.path().display());
+    let overlay = format!("{}/config/{NAME}/ in etcd, on top of it", environment.prefix);
+    let followers = FOLLOWERS.map(|worker| names[worker].clone()).join(" and ");
+    let facts = [("file", file.as_str()), ("overlay", &overlay), ("followed by", &followers)];
+    output.title("Part 4: configuration", &facts);
+    let mut act = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
+    act.begins().await?;
+    act.changes().await?;
+    act.ends().await
+}
+
+struct Configuration<'a> {
+    environment: &'a Environment,
+    workers: &'a mut Workers,
+    output: &'a Output,
+    directory: TempDir,
+    verdict: Verdict,
+}
+
+impl Configuration<'_> {
+    async fn begins(&mut self) -> Outcome {
+        self.output.heading("1. Two programs read the file; nothing is in etcd yet");
+        for _ in 0..=FOLLOWERS[1] {
+            self.workers.start(&self.environment.prefix, &self.environment.endpoints).says("connected").await?;
+        }
+        self.write_file("greeting: good morning\nport: 8080\n")?;
+        for worker in FOLLOWERS {
+            let path = self.directory.path().to_string_lossy();
+            self.workers.worker(worker).ask(json!({"do": "configure", "name": NAME, "path": path}))?;
+            let configured = self.workers.worker(worker).says("configured").await?;
+            // The first change is the one from the defaults to the values that were read.
+            self.workers.worker(worker).says("changed").await?;
+            let says = format!("has: {}", text(&configured, "is"));
+            self.output.at(time(&configured), Who::Worker(worker)).says(says);
+        }
+        Ok(())
+    }
+
+    async fn changes(&mut self) -> Outcome {
+        self.output.heading("2. Programs in other languages change the overlay, and a person the file");
+        self.save(SAVERS[0], json!({"greeting": "hello from C"})).await?;
+        let first = self.both_see("greeting hello from C, port 8080").await?;
+        self.save(SAVERS[1], json!({"greeting": "hello from C++", "port": 9090})).await?;
+        let second = self.both_see("greeting hello from C++, port 9090").await?;
+        self.verdict.add("both programs see each change as a whole", first && second, "2 of 2".to_owned());
+
+        // This is not a valid port number, so the programs refuse the whole configuration.
+        self.save(SAVERS[0], json!({"greeting": "never seen", "port": 70000})).await?;
+        for worker in FOLLOWERS {
+            let refused = self.workers.worker(worker).says("refused").await?;
+            self.output.at(time(&refused), Who::Worker(worker)).says("refuses it and keeps its configuration");
+        }
+        self.write_file("greeting: good evening\nport: 8081\n")?;
+        self.output.now(Who::Person).says("changes the file to: good evening, port 8081");
+        self.save(SAVERS[1], json!({"port": 9091})).await?;
+        let kept = self.both_see("greeting good evening, port 9091").await?;
+        let seen = "the next change that both saw was a later one".to_owned();
+        self.verdict.add("an invalid value changes nothing", kept, seen);
+        Ok(())
+    }
+
+    fn write_file(&self, content: &str) -> Outcome {
+        let path = self.directory.path().join(format!("{NAME}.yaml"));
+        fs::write(&path, content).map_err(|error| format!("{}: {error}", path.display()))
+    }
+
+    async fn save(&mut self, worker: usize, mut document: Value) -> Outcome {
+        let shown = document.to_string();
+        document["do"] = "save_config".into();
+        document["name"] = NAME.into();
+        self.workers.worker(worker).ask(document)?;
+        let saved = self.workers.worker(worker).says("saved").await?;
+        let line = self.output.at(time(&saved), Who::Worker(worker)).revision(number(&saved, "revision"));
+        line.says(format!("saves {shown}"));
+        Ok(())
+    }
+
+    /// Waits until both followers have this configuration. Returns false if one of them had the refused configuration.
+    async fn both_see(&mut self, expected: &str) -> Result<bool, String> {
+        let mut lines = Vec::<PendingLine>::new();
+        for worker in FOLLOWERS {
+            loop {
+                let event = self.workers.worker(worker).says("changed").await?;
+                let (old, new) = (text(&event, "old"), text(&event, "new"));
+                lines.push(self.output.at(time(&event), Who::Worker(worker)).reads(format!("had: {old}; has: {new}")));
+                if new.contains("never seen") {
+                    return Ok(false);
+                }
+                if new == expected {
+                    break;
+                }
+            }
+        }
+        print_in_order(lines);
+        Ok(true)
+    }
+
+    async fn ends(mut self) -> Result<Verdict, String> {
+        self.workers.leave().await?;
+        // The configuration outlives the programs, so it must be deleted here.
+        self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
+        self.environment.nothing_is_left(&mut self.verdict).await?;
+        Ok(self.verdict)
+    }
+}

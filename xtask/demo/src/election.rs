@@ -1,0 +1,160 @@
+//! The second act, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and the
+//! fourth proclaims a new identity and resigns. A process that is not a candidate observes all of it.
+
+use gocore_etcd_tests::clock::boottime;
+use gocore_etcd_tests::process::Event;
+use serde_json::json;
+
+use super::contest::ELECTION;
+use super::environment::Environment;
+use super::output::{Output, PendingLine, print_in_order};
+use super::scenario::{Scenario, TTL};
+use super::verdict::Verdict;
+use super::workers::{Workers, number, time};
+use crate::Outcome;
+
+const KILLED: usize = 0;
+const RESIGNS: usize = 1;
+const CUT: usize = 2;
+const LAST: usize = 3;
+const OBSERVER: usize = 4;
+
+/// The event in which an agent reports an observation.
+const OBSERVED: &str = "observed";
+
+/// Identity and token; None if there is no leader.
+type Leader = Option<(String, i64)>;
+
+/// Runs the act. Fails if it could not finish.
+pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict, String> {
+    let names = workers.names();
+    let told = format!("{}, with a TTL of {} s", environment.key(&ELECTION), TTL.as_secs());
+    let (candidates, observer) = (names[..OBSERVER].join(", "), format!("{}, not a candidate", names[OBSERVER]));
+    let facts = [("election", told.as_str()), ("candidates", &candidates), ("observer", &observer)];
+    output.title("Part 2: an election", &facts);
+    let scenario = Scenario::open(environment, workers, output, &ELECTION).await?;
+    let mut election = Election { scenario, leaders: Vec::new(), seen: Vec::new() };
+    election.all_campaign().await?;
+    election.leaders_come_and_go().await?;
+    election.one_proclaims_and_resigns().await?;
+    election.ends().await
+}
+
+struct Election<'a> {
+    scenario: Scenario<'a>,
+    /// The actual leaders, in order.
+    leaders: Vec<Leader>,
+    /// The leaders as the observer saw them.
+    seen: Vec<Leader>,
+}
+
+impl Election<'_> {
+    async fn all_campaign(&mut self) -> Outcome {
+        self.scenario.output.heading("1. One observes, and all others campaign, one after the other");
+        self.scenario.start_all(CUT).await?;
+        self.scenario.workers.worker(OBSERVER).ask(json!({"do": "observe", "key": ELECTION.key}))?;
+        self.leaders.push(None);
+        self.next_seen().await?.print();
+        let leads = self.scenario.takes(KILLED).await?;
+        self.is_seen(KILLED, leads).await?;
+        for candidate in [RESIGNS, CUT, LAST] {
+            self.scenario.waits(candidate).await?;
+        }
+        Ok(())
+    }
+
+    async fn leaders_come_and_go(&mut self) -> Outcome {
+        let (output, cut) = (self.scenario.output, self.scenario.name(CUT));
+        output.heading("2. The leader is killed");
+        let leads = self.scenario.dies(KILLED, RESIGNS).await?;
+        self.is_seen(RESIGNS, leads).await?;
+
+        output.heading("3. The leader resigns");
+        self.scenario.writes(RESIGNS).await?;
+        let leads = self.scenario.gives_on(RESIGNS, CUT).await?;
+        self.is_seen(CUT, leads).await?;
+
+        output.heading(&format!("4. {cut} is cut off from etcd, but its connection stays open"));
+        let leads = self.scenario.is_cut_off(CUT, LAST).await?;
+        self.is_seen(LAST, leads).await?;
+        self.scenario.writes(LAST).await?;
+        self.scenario.comes_back(CUT).await
+    }
+
+    async fn one_proclaims_and_resigns(&mut self) -> Outcome {
+        self.scenario.output.heading("5. The last leader proclaims a new identity, then resigns");
+        let identity = format!("{}, ready for work", self.scenario.identity(LAST));
+        let proclaims = self.scenario.at(boottime(), LAST).reads(format!("proclaims \"{identity}\""));
+        self.scenario.workers.worker(LAST).ask(json!({"do": "proclaim", "identity": identity}))?;
+        self.scenario.workers.worker(LAST).says("proclaimed").await?;
+        let leader = Some((identity, self.token()));
+        self.observer_sees(leader.clone(), proclaims).await?;
+        let (leads, _) = self.scenario.has_it(LAST).await?;
+        let kept = leads && self.seen.last() == Some(&leader);
+        let seen = shown(&self.seen[self.seen.len() - 1..]);
+        self.scenario.verdict.add("a new identity is seen, and the token stays", kept, seen);
+
+        let resigns = self.scenario.gives_back(LAST)?;
+        self.scenario.workers.worker(LAST).says(ELECTION.agent.given_back).await?;
+        self.observer_sees(None, resigns).await
+    }
+
+    /// Expects the observer to see that this candidate leads, which `leads` reports.
+    async fn is_seen(&mut self, candidate: usize, leads: PendingLine) -> Outcome {
+        let leader = (self.scenario.identity(candidate), self.token());
+        self.observer_sees(Some(leader), leads).await
+    }
+
+    /// The token of the current or last leader.
+    fn token(&self) -> i64 {
+        self.scenario.turns.last().map_or(0, |turn| turn.token)
+    }
+
+    /// Expects the observer to see a change, and prints it together with the change itself.
+    async fn observer_sees(&mut self, leader: Leader, change: PendingLine) -> Outcome {
+        self.leaders.push(leader);
+        let sees = self.next_seen().await?;
+        print_in_order([change, sees]);
+        Ok(())
+    }
+
+    async fn next_seen(&mut self) -> Result<PendingLine, String> {
+        let event = self.scenario.workers.worker(OBSERVER).says(OBSERVED).await?;
+        let line = self.scenario.at(time(&event), OBSERVER);
+        let leader = leader(&event);
+        let told = match &leader {
+            Some((identity, token)) => {
+                let line = line.token(*token).revision(number(&event, "revision"));
+                line.reads(format!("observes: \"{identity}\" leads"))
+            }
+            None => line.reads("observes: no leader"),
+        };
+        self.seen.push(leader);
+        Ok(told)
+    }
+
+    async fn ends(mut self) -> Result<Verdict, String> {
+        let last_words = self.scenario.ends().await?;
+        self.seen.extend(last_words[OBSERVER].iter().filter(|event| event.name() == OBSERVED).map(leader));
+        let tokens = |(_, token): &(String, i64)| token.to_string();
+        let held = self.seen == self.leaders;
+        let seen = if held {
+            let tokens = self.seen.iter().map(|leader| leader.as_ref().map_or("none".to_owned(), tokens));
+            tokens.collect::<Vec<_>>().join(", ")
+        } else {
+            format!("{}; they were {}", shown(&self.seen), shown(&self.leaders))
+        };
+        self.scenario.verdict.add("the observer sees each change of the leader", held, seen);
+        Ok(self.scenario.verdict)
+    }
+}
+
+/// The leader that an event reports.
+fn leader(event: &Event) -> Leader {
+    event.body["identity"].as_str().map(|identity| (identity.to_owned(), number(event, "token")))
+}
+
+fn shown(leaders: &[Leader]) -> String {
+    let shown = |(identity, token): &(String, i64)| format!("{token} \"{identity}\"");
+    leaders.iter().map(|leader| leader.as_ref().map_or("none".to_owned(), shown)).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,289 @@
+//! The etcd server of the demo. It is checked by a plain client whose connection is never interrupted.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use etcd_client::{Client, ConnectOptions, DeleteOptions, EventType, GetOptions, SortOrder, SortTarget, WatchOptions};
+use gocore_etcd_tests::clock::boottime;
+use gocore_etcd_tests::{Proxy, Server, ServerOptions};
+use tempfile::TempDir;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use super::Options;
+use super::contest::Contest;
+use super::output::Who;
+use super::verdict::Verdict;
+use super::workers::Workers;
+use crate::Outcome;
+
+/// How long etcd may take to answer.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(crate) struct Environment {
+    /// A description of the server for the title.
+    pub(crate) etcd: String,
+    /// The endpoints as `host:port`.
+    pub(crate) endpoints: Vec<String>,
+    /// A proxy in front of the first endpoint.
+    pub(crate) proxy: Proxy,
+    /// The demo's own prefix. Nobody else has keys below it.
+    pub(crate) prefix: String,
+    /// The directory in which programs keep what they need to start without etcd. Removed after they have ended.
+    pub(crate) cache: TempDir,
+    client: Client,
+    /// The last field, so that the clients are dropped first.
+    private: Option<Server>,
+}
+
+/// A contender's key in etcd.
+pub(crate) struct Contender {
+    pub(crate) key: String,
+    pub(crate) revision: i64,
+    pub(crate) lease: i64,
+}
+
+/// The deletion of a contender's key.
+pub(crate) struct Deletion {
+    pub(crate) key: String,
+    pub(crate) revision: i64,
+    pub(crate) at: Duration,
+}
+
+impl Environment {
+    /// Starts a private etcd, or connects to the user's.
+    pub(crate) async fn set(options: &Options) -> Result<Environment, String> {
+        let (endpoints, private) = if options.endpoints.is_empty() {
+            // With fsync and etcd's default timing, as users run it.
+            let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+            (vec![server.address().to_string()], Some(server))
+        } else {
+            (options.endpoints.clone(), None)
+        };
+        let connect = ConnectOptions::new().with_connect_timeout(TIMEOUT).with_timeout(TIMEOUT);
+        let unreachable = |error| format!("no etcd answers at {}: {error}", endpoints.join(", "));
+        let client = Client::connect(&endpoints, Some(connect)).await.map_err(unreachable)?;
+        let version = client.maintenance_client().status().await.map_err(unreachable)?.version().to_owned();
+        let (etcd, parent) = match &private {
+            Some(server) => (format!("{}, private, on {}", server.etcd(), endpoints[0]), "/go-core".to_owned()),
+            None => (format!("etcd {version}, yours, on {}", endpoints.join(", ")), unique()),
+        };
+        let prefix = format!("{}{parent}", options.prefix);
+        let proxy = Proxy::start(reachable(&endpoints[0]).await?);
+        let cache = tempfile::tempdir().map_err(|error| error.to_string())?;
+        Ok(Environment { etcd, endpoints, proxy, prefix, cache, client, private })
+    }
+
+    /// The full key of a lock or an election, without the part that identifies the contender.
+    pub(crate) fn key(&self, contest: &Contest) -> String {
+        format!("{}/{}/{}", self.prefix, contest.room, contest.key.trim_matches('/'))
+    }
+
+    /// The contenders in the queue, in order of arrival.
+    pub(crate) async fn queue(&self, contest: &str) -> Result<Vec<Contender>, String> {
+        let options = GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend);
+        let answer = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.map_err(told)?;
+        let contender = |kv: &etcd_client::KeyValue| Contender {
+            key: String::from_utf8_lossy(kv.key()).into_owned(),
+            revision: kv.create_revision(),
+            lease: kv.lease(),
+        };
+        Ok(answer.kvs().iter().map(contender).collect())
+    }
+
+    /// The TTL that etcd has granted to a lease.
+    pub(crate) async fn granted(&self, lease: i64) -> Result<Duration, String> {
+        let answer = self.client.lease_client().time_to_live(lease, None).await.map_err(told)?;
+        Ok(Duration::from_secs(answer.granted_ttl().try_into().unwrap_or(0)))
+    }
+
+    /// The value of a key and its mod revision.
+    pub(crate) async fn read(&self, key: &str) -> Result<(String, i64), String> {
+        let answer = self.client.kv_client().get(key, None).await.map_err(told)?;
+        let kv = answer.kvs().first().ok_or_else(|| format!("{key} is not in etcd"))?;
+        Ok((String::from_utf8_lossy(kv.value()).into_owned(), kv.mod_revision()))
+    }
+
+    pub(crate) async fn delete(&self, key: &str) -> Outcome {
+        self.client.kv_client().delete(key, None).await.map(drop).map_err(told)
+    }
+
+    pub(crate) async fn delete_below(&self, prefix: &str) -> Outcome {
+        let below = DeleteOptions::new().with_prefix();
+        self.client.kv_client().delete(prefix, Some(below)).await.map(drop).map_err(told)
+    }
+
+    /// The remaining keys below the prefix and, in a private etcd, the remaining leases.
+    pub(crate) async fn left(&self) -> Result<Vec<String>, String> {
+        let below = GetOptions::new().with_prefix().with_keys_only();
+        let found = self.client.kv_client().get(format!("{}/", self.prefix), Some(below)).await.map_err(told)?;
+        let mut left: Vec<_> = found.kvs().iter().map(|kv| String::from_utf8_lossy(kv.key()).into_owned()).collect();
+        if self.private.is_some() {
+            let leases = self.client.lease_client().leases().await.map_err(told)?;
+            left.extend(leases.leases().iter().map(|lease| format!("lease {:x}", lease.id())));
+        }
+        Ok(left)
+    }
+
+    /// Watches for deletions of contenders, from now on.
+    pub(crate) async fn deletions(&self, contest: &str) -> Result<Deletions, String> {
+        let options = WatchOptions::new().with_prefix();
+        let mut stream = self.client.watch_client().watch(format!("{contest}/"), Some(options)).await.map_err(told)?;
+        let (sender, seen) = mpsc::unbounded_channel();
+        tokio::spawn(async move {
+            while let Ok(Some(answer)) = stream.message().await {
+                let at = boottime();
+                let deleted = answer.events().iter().filter(|event| event.event_type() == EventType::Delete);
+                for kv in deleted.filter_map(|event| event.kv()) {
+                    let key = String::from_utf8_lossy(kv.key()).into_owned();
+                    if sender.send(Deletion { key, revision: kv.mod_revision(), at }).is_err() {
+                        // The act has ended.
+                        return;
+                    }
+                }
+            }
+        });
+        Ok(Deletions(seen))
+    }
+
+    /// Restarts a private etcd. With the user's etcd, breaks all connections through the proxy. Returns who did it and
+    /// a description.
+    pub(crate) async fn interrupt(&mut self) -> Result<(Who, &'static str), String> {
+        if self.private.is_none() {
+            self.proxy.drop_connections();
+            return Ok((Who::Network, "breaks every connection through the proxy"));
+        }
+        self.restart().await?;
+        Ok((Who::Etcd, "is killed and started again"))
+    }
+
+    /// Stops a private etcd. With the user's etcd, cuts off the programs behind the proxy. Returns who did it and a
+    /// description.
+    pub(crate) fn stop(&mut self) -> (Who, &'static str) {
+        if let Some(server) = &mut self.private {
+            server.kill();
+            return (Who::Etcd, "is killed");
+        }
+        self.proxy.black_hole();
+        (Who::Network, "drops every packet between the callers and etcd")
+    }
+
+    /// Ends what [`stop`](Self::stop) has done.
+    pub(crate) async fn resume(&mut self) -> Result<(Who, &'static str), String> {
+        if self.private.is_some() {
+            self.restart().await?;
+            return Ok((Who::Etcd, "is started again"));
+        }
+        self.proxy.pass();
+        Ok((Who::Network, "lets all packets through again"))
+    }
+
+    /// Waits until the programs have kept this many files.
+    pub(crate) async fn until_cached(&self, files: usize) -> Outcome {
+        let end = boottime() + 4 * TIMEOUT;
+        loop {
+            let entries = std::fs::read_dir(self.cache.path()).map_err(|error| error.to_string())?;
+            let kept = entries.flatten().filter(|entry| entry.path().extension().is_some_and(|name| name == "cache"));
+            if kept.count() >= files {
+                return Ok(());
+            }
+            if boottime() > end {
+                return Err("the programs have kept nothing for a start without etcd".to_owned());
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// Starts the private etcd, and kills it first if it runs.
+    async fn restart(&mut self) -> Outcome {
+        if let Some(server) = &mut self.private {
+            server.restart().await;
+        }
+        // Wait until our own client has reconnected.
+        let end = boottime() + 4 * TIMEOUT;
+        while let Err(error) = self.client.maintenance_client().status().await {
+            if boottime() > end {
+                return Err(told(error));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds to the verdict whether the act has left anything in etcd.
+    pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Outcome {
+        let left = self.left().await?;
+        let seen = if left.is_empty() { "no key, no lease".to_owned() } else { left.join(", ") };
+        verdict.add("nothing is left in etcd", left.is_empty(), seen);
+        Ok(())
+    }
+
+    /// Ends the workers and removes everything that they have left in etcd.
+    pub(crate) async fn clear(self, mut workers: Workers) -> Outcome {
+        if self.private.is_some() {
+            // A private etcd is removed completely.
+            return Ok(());
+        }
+        // A worker that was cut off must be able to close too.
+        self.proxy.pass();
+        workers.ask_to_close();
+        // A worker that waits in a queue reads no commands until its key is deleted.
+        let swept = self.sweep().await;
+        workers.ended().await;
+        let swept = swept.and(self.sweep().await);
+        swept.map_err(|error| format!("keys may be left below {}: {error}", self.prefix))
+    }
+
+    /// Revokes the leases of all keys below the prefix, and deletes keys without a lease.
+    async fn sweep(&self) -> Result<(), etcd_client::Error> {
+        let (mut kv, below) = (self.client.kv_client(), format!("{}/", self.prefix));
+        // Read the values too: with keys only, etcd 3.7 does not return the leases.
+        let found = kv.get(below.as_str(), Some(GetOptions::new().with_prefix())).await?;
+        let leases: BTreeSet<i64> = found.kvs().iter().map(|kv| kv.lease()).filter(|lease| *lease != 0).collect();
+        for lease in leases {
+            // The lease may be gone already, because the worker has revoked it or it has expired.
+            let _ = self.client.lease_client().revoke(lease).await;
+        }
+        kv.delete(below, Some(DeleteOptions::new().with_prefix())).await.map(drop)
+    }
+}
+
+/// The deletions that were seen.
+pub(crate) struct Deletions(mpsc::UnboundedReceiver<Deletion>);
+
+impl Deletions {
+    /// Waits until this key is deleted.
+    pub(crate) async fn of(&mut self, key: &str) -> Result<Deletion, String> {
+        let gone = async {
+            while let Some(deletion) = self.0.recv().await {
+                if deletion.key == key {
+                    return Ok(deletion);
+                }
+            }
+            Err(format!("the watch that waits for the end of {key} broke"))
+        };
+        let limit = 4 * TIMEOUT;
+        timeout(limit, gone).await.unwrap_or_else(|_| Err(format!("{key} is still there after {limit:?}")))
+    }
+}
+
+/// A prefix that no other program and no other demo uses.
+fn unique() -> String {
+    format!("/gocore-etcd-demo-{:08x}", fastrand::u32(..))
+}
+
+/// Returns the address that accepts connections, because a name such as `localhost` may have two.
+async fn reachable(endpoint: &str) -> Result<SocketAddr, String> {
+    let addresses = lookup_host(endpoint).await.map_err(|error| format!("{endpoint}: {error}"))?;
+    for address in addresses {
+        if let Ok(Ok(_)) = timeout(TIMEOUT, TcpStream::connect(address)).await {
+            return Ok(address);
+        }
+    }
+    Err(format!("nothing answers at {endpoint}; the demo needs the first endpoint, so name one that works first"))
+}
+
+fn told(error: etcd_client::Error) -> String {
+    format!("etcd: {error}")
+}

@@ -1,0 +1,155 @@
+//! `cargo xtask demo`: demonstrates the library's guarantees with processes in every language, against a real etcd.
+//!
+//! - [`environment`]: the etcd server, private or the user's own, and the cleanup afterwards
+//! - [`build`]: builds the agent programs, one per language
+//! - [`setup`]: `cargo xtask setup`, which builds the same and ends
+//! - [`workers`]: the agents, each in its own OS process
+//! - [`lock`], [`election`], [`services`], [`configuration`], [`restart`]: the five parts of the demo, called acts
+//! - [`shell`]: the end, with the command line
+//! - [`contest`]: the names and texts in which lock and election differ
+//! - [`scenario`], [`fault`]: the steps that lock and election share
+//! - [`output`]: formats the output
+//! - [`verdict`]: lists the promises and whether they held
+
+mod build;
+mod configuration;
+mod contest;
+mod election;
+mod environment;
+mod fault;
+mod lock;
+mod output;
+mod restart;
+mod scenario;
+mod services;
+mod setup;
+mod shell;
+mod verdict;
+mod workers;
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::Parser;
+use gocore_etcd_tests::Etcd;
+use gocore_etcd_tests::agents::Programs;
+use tokio::runtime::Builder;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+use environment::Environment;
+use output::Output;
+use workers::Workers;
+
+const INTERRUPTED: &str = "interrupted; nothing is left behind";
+
+/// The result of a step. The error is shown to the user.
+type Outcome = Result<(), String>;
+
+fn main() -> ExitCode {
+    match run(&Options::parse()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(why) => {
+            eprintln!("xtask demo: {why}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(options: &Options) -> Outcome {
+    if options.setup {
+        return setup::run();
+    }
+    if options.endpoints.is_empty() {
+        // Download etcd before listening for signals, because it may take long and Ctrl-C must still end it.
+        Etcd::locate()?;
+    }
+    let programs = build::programs()?;
+    let [.., command_line] = build::files()?;
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())?;
+    runtime.block_on(play(options, programs, &command_line))
+}
+
+/// Shows locks, elections, services and configuration in every language, on a private etcd or on yours.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask demo")]
+struct Options {
+    /// Your etcd as host:port, with plain http and without a user [default: a private one]
+    #[arg(long, value_delimiter = ',', value_parser = endpoint)]
+    endpoints: Vec<String>,
+    /// The prefix below which the demo creates its own prefix
+    #[arg(long, default_value = "", value_parser = |prefix: &str| Ok::<_, String>(prefix.trim_end_matches('/').to_owned()))]
+    prefix: String,
+    /// Only install and build what the demo needs
+    #[arg(long, hide = true)]
+    setup: bool,
+}
+
+fn endpoint(argument: &str) -> Result<String, &'static str> {
+    match argument.trim().trim_start_matches("http://") {
+        "" => Err("an endpoint is empty"),
+        endpoint if endpoint.contains("://") => Err("the demo uses plain http; TLS is for the library"),
+        endpoint => Ok(endpoint.to_owned()),
+    }
+}
+
+/// Runs the demo. A signal ends it at any time; everything it has created is removed in each case.
+async fn play(options: &Options, programs: Programs, command_line: &Path) -> Outcome {
+    let mut signals = Signals::listen()?;
+    let mut environment = tokio::select! {
+        environment = Environment::set(options) => environment?,
+        () = signals.any() => return Err(INTERRUPTED.to_owned()),
+    };
+    let missing = programs.missing();
+    let mut workers = Workers::of(programs.here);
+    let output = Output::begin(workers.names());
+    let outcome = tokio::select! {
+        outcome = acts(&mut environment, &mut workers, &missing, command_line, &output) => outcome,
+        () = signals.any() => {
+            output.interrupted();
+            Err(INTERRUPTED.to_owned())
+        }
+    };
+    let cleared = environment.clear(workers).await;
+    outcome.and(cleared)?;
+    output.end("Every promise held; nothing is left behind.");
+    Ok(())
+}
+
+/// Runs all acts, one after the other, each with new workers. Fails if an act could not finish or a promise did not
+/// hold.
+async fn acts(
+    environment: &mut Environment,
+    workers: &mut Workers,
+    missing: &str,
+    command_line: &Path,
+    output: &Output,
+) -> Outcome {
+    let first = lock::play(environment, workers, missing, output).await?.print(output);
+    let second = election::play(environment, workers, output).await?.print(output);
+    let third = services::play(environment, workers, output).await?.print(output);
+    let fourth = configuration::play(environment, workers, output).await?.print(output);
+    let fifth = restart::play(environment, workers, output).await?.print(output);
+    shell::play(environment, command_line, output).await?;
+    verdict::outcome(first + second + third + fourth + fifth)
+}
+
+/// SIGINT (Ctrl-C), SIGTERM and SIGHUP.
+struct Signals([Signal; 3]);
+
+impl Signals {
+    fn listen() -> Result<Signals, String> {
+        let listen = |kind| signal(kind).map_err(|error| error.to_string());
+        let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
+        let [interrupt, terminate, hangup] = kinds.map(listen);
+        Ok(Signals([interrupt?, terminate?, hangup?]))
+    }
+
+    async fn any(&mut self) {
+        let Signals([interrupt, terminate, hangup]) = self;
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+            _ = hangup.recv() => {}
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! The steps that the acts of lock and election share: a worker starts, contends, waits, acquires, writes and releases.
+
+use std::time::Duration;
+
+use gocore_etcd_tests::clock::boottime;
+use gocore_etcd_tests::process::Event;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::contest::Contest;
+use super::environment::{Contender, Deletions, Environment};
+use super::output::{Line, Output, PendingLine, Who, millis};
+use super::verdict::Verdict;
+use super::workers::{Workers, number, time};
+use crate::Outcome;
+
+/// The shortest TTL that etcd grants with its default timing. It keeps the demo short.
+pub(crate) const TTL: Duration = Duration::from_secs(2);
+
+/// The state of an act.
+pub(crate) struct Scenario<'a> {
+    pub(crate) environment: &'a Environment,
+    pub(crate) workers: &'a mut Workers,
+    pub(crate) output: &'a Output,
+    pub(crate) contest: &'static Contest,
+    /// The full key of the lock or election, without the part that identifies the contender.
+    pub(crate) key: String,
+    /// The key that the owners write.
+    pub(crate) result: String,
+    pub(crate) deletions: Deletions,
+    /// The workers in order of arrival, with the create revision of their keys.
+    pub(crate) arrivals: Vec<(usize, i64)>,
+    /// The successful acquisitions, as the workers reported them.
+    pub(crate) turns: Vec<Turn>,
+    pub(crate) verdict: Verdict,
+}
+
+/// A successful acquisition.
+pub(crate) struct Turn {
+    pub(crate) worker: usize,
+    pub(crate) token: i64,
+    pub(crate) since: Duration,
+}
+
+impl<'a> Scenario<'a> {
+    /// Starts an act without any contender.
+    pub(crate) async fn open(
+        environment: &'a Environment,
+        workers: &'a mut Workers,
+        output: &'a Output,
+        contest: &'static Contest,
+    ) -> Result<Scenario<'a>, String> {
+        let key = environment.key(contest);
+        let deletions = environment.deletions(&key).await?;
+        let result = format!("{}/{}", environment.prefix, contest.result);
+        let (arrivals, turns, verdict) = (Vec::new(), Vec::new(), Verdict::default());
+        Ok(Scenario { environment, workers, output, contest, key, result, deletions, arrivals, turns, verdict })
+    }
+
+    /// The name of a worker.
+    pub(crate) fn name(&self, worker: usize) -> &'a str {
+        self.output.name(worker)
+    }
+
+    /// Starts a line about what the worker did at this time.
+    pub(crate) fn at(&self, at: Duration, worker: usize) -> Line<'a> {
+        self.output.at(at, Who::Worker(worker))
+    }
+
+    /// Starts all workers. The worker `proxied` connects through the proxy.
+    pub(crate) async fn start_all(&mut self, proxied: usize) -> Outcome {
+        let proxy = [self.environment.proxy.endpoint()];
+        for worker in 0..self.workers.names().len() {
+            self.start(worker, if worker == proxied { &proxy } else { &self.environment.endpoints }).await?;
+        }
+        Ok(())
+    }
+
+    async fn start(&mut self, worker: usize, endpoints: &[String]) -> Outcome {
+        let process = self.workers.start(&self.environment.prefix, endpoints);
+        let pid = process.pid();
+        process.says("connected").await?;
+        let by = if endpoints == self.environment.endpoints { "" } else { "the proxy on " };
+        let says = format!("is process {pid}, connected to {by}{}", endpoints.join(", "));
+        self.output.now(Who::Worker(worker)).says(says);
+        Ok(())
+    }
+
+    /// The first contender acquires at once.
+    pub(crate) async fn takes(&mut self, worker: usize) -> Result<PendingLine, String> {
+        self.contend(worker)?;
+        let won = self.workers.worker(worker).says(self.contest.agent.won).await?;
+        let own = self.owner().await?;
+        self.arrivals.push((worker, own.revision));
+        let says = format!("{}; its key is {}", self.contest.words.has_it, self.short(&own.key));
+        Ok(self.wins(worker, &won, &says))
+    }
+
+    /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
+    pub(crate) async fn waits(&mut self, worker: usize) -> Outcome {
+        self.contend(worker)?;
+        self.workers.worker(worker).says(self.contest.agent.contends).await?;
+        let last = self.arrivals.last().map_or(0, |(last, _)| *last);
+        let queue = self.until_queued(self.arrivals.len() + 1).await?;
+        let [.., before, mine] = &queue[..] else { return Err("nobody is before it".to_owned()) };
+        if queue.len() > self.arrivals.len() + 1 {
+            return Err("another program is in the queue".to_owned());
+        }
+        let (own, watched) = (self.short(&mine.key), self.short(&before.key));
+        let says = format!("waits as {own}; watches one key, that of {} before it: {watched}", self.name(last));
+        self.output.now(Who::Worker(worker)).revision(mine.revision).says(says);
+        self.arrivals.push((worker, mine.revision));
+        Ok(())
+    }
+
+    fn contend(&mut self, worker: usize) -> Outcome {
+        let Contest { key, agent, .. } = self.contest;
+        let mut command = json!({"do": agent.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
+        if self.contest.identified {
+            command["identity"] = Value::String(self.identity(worker));
+        }
+        self.workers.worker(worker).ask(command)
+    }
+
+    /// The identity that observers see.
+    pub(crate) fn identity(&mut self, worker: usize) -> String {
+        format!("{}, process {}", self.name(worker), self.workers.worker(worker).pid())
+    }
+
+    /// Records an acquisition that a worker has reported.
+    pub(crate) fn wins(&mut self, worker: usize, won: &Event, says: &str) -> PendingLine {
+        let (token, since) = (number(won, "token"), time(won));
+        self.turns.push(Turn { worker, token, since });
+        self.at(since, worker).token(token).reads(says)
+    }
+
+    /// Asks the worker whether it still owns the lock or leads.
+    pub(crate) async fn has_it(&mut self, worker: usize) -> Result<(bool, Duration), String> {
+        let Contest { agent, .. } = self.contest;
+        self.workers.worker(worker).ask(json!({"do": agent.ask}))?;
+        let answer = self.workers.worker(worker).says(agent.answer).await?;
+        Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), time(&answer)))
+    }
+
+    pub(crate) async fn writes(&mut self, worker: usize) -> Outcome {
+        let value = format!("by {}", self.name(worker));
+        let write = self.put(&value);
+        self.workers.worker(worker).ask(write)?;
+        let written = self.workers.worker(worker).says("written").await?;
+        let says = format!("writes {} = \"{value}\", guarded by {}", self.result, self.contest.words.its);
+        self.at(written.at, worker).revision(number(&written, "revision")).says(says);
+        Ok(())
+    }
+
+    /// The command to write the result, guarded by the lock or leadership.
+    pub(crate) fn put(&self, value: &str) -> Value {
+        json!({"do": self.contest.agent.write, "key": self.result, "value": value})
+    }
+
+    /// The worker releases, and the next one acquires.
+    pub(crate) async fn gives_on(&mut self, worker: usize, next: usize) -> Result<PendingLine, String> {
+        let released = boottime();
+        self.gives_back(worker)?.print();
+        let Contest { agent, words, .. } = self.contest;
+        let won = self.workers.worker(next).says(agent.won).await?;
+        let after = millis(time(&won).saturating_sub(released));
+        let told = self.wins(next, &won, &format!("{}, {after:.1} ms later", words.has_it));
+        self.workers.worker(worker).says(agent.given_back).await?;
+        Ok(told)
+    }
+
+    /// Tells the worker to release.
+    pub(crate) fn gives_back(&mut self, worker: usize) -> Result<PendingLine, String> {
+        let Contest { agent, words, .. } = self.contest;
+        let told = self.output.now(Who::Worker(worker)).reads(words.gives_it_back);
+        self.workers.worker(worker).ask(json!({"do": agent.give_back}))?;
+        Ok(told)
+    }
+
+    /// The key of the current owner.
+    pub(crate) async fn owner(&self) -> Result<Contender, String> {
+        Ok(self.until_queued(1).await?.swap_remove(0))
+    }
+
+    /// Waits until the queue has this many members, and returns it.
+    async fn until_queued(&self, members: usize) -> Result<Vec<Contender>, String> {
+        let end = boottime() + Duration::from_secs(20);
+        loop {
+            let queue = self.environment.queue(&self.key).await?;
+            if queue.len() >= members {
+                return Ok(queue);
+            }
+            if boottime() > end {
+                return Err(format!("{} of {members} contenders are in etcd", queue.len()));
+            }
+            sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    /// Shortens a contender's key to `…/` and its last part.
+    pub(crate) fn short(&self, key: &str) -> String {
+        format!("…{}", key.strip_prefix(&self.key).unwrap_or(key))
+    }
+
+    /// Ends the act: closes all workers and adds the promises about the whole act to the verdict. Returns the workers'
+    /// remaining events.
+    pub(crate) async fn ends(&mut self) -> Result<Vec<Vec<Event>>, String> {
+        self.turns.sort_by_key(|turn| turn.since);
+        let turns: Vec<_> = self.turns.iter().map(|Turn { worker, token, .. }| (*worker, *token)).collect();
+        let names: Vec<_> = turns.iter().map(|(worker, _)| self.name(*worker)).collect();
+        let promises = &self.contest.promises;
+        // The token is the create revision of the worker's key.
+        self.verdict.add(promises.order, turns == self.arrivals, names.join(", then "));
+        let rising = turns.is_sorted_by(|(_, earlier), (_, later)| earlier < later);
+        let tokens: Vec<_> = turns.iter().map(|(_, token)| token.to_string()).collect();
+        self.verdict.add(promises.tokens, rising, tokens.join(" < "));
+
+        let last_words = self.workers.leave().await?;
+        self.environment.delete(&self.result).await?;
+        self.environment.nothing_is_left(&mut self.verdict).await?;
+        Ok(last_words)
+    }
+}

@@ -1,0 +1,162 @@
+//! The third act, services: four programs register and one watches. One instance is killed, one deregisters, etcd
+//! restarts, and one instance changes its address. At the end the watcher's list must equal the result of `discover`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gocore_etcd_tests::clock::boottime;
+use gocore_etcd_tests::process::Event;
+use serde_json::json;
+
+use super::environment::Environment;
+use super::output::{Output, Who, millis};
+use super::verdict::Verdict;
+use super::workers::{Workers, number, text, time};
+use crate::Outcome;
+
+const SERVICE: &str = "shop";
+
+const KILLED: usize = 0;
+const DEREGISTERS: usize = 1;
+const MOVES: usize = 2;
+const STAYS: usize = 3;
+const WATCHER: usize = 4;
+
+/// The TTL of the instance that is killed. It is short, so that the instance disappears soon.
+const SHORT_TTL: Duration = Duration::from_secs(2);
+/// The TTL of the others, which must stay registered while etcd restarts.
+const TTL: Duration = Duration::from_secs(15);
+/// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
+/// a proposal; the rest is a margin for busy machines.
+const EXPIRY: Duration = Duration::from_secs(2);
+
+/// Runs the act. Fails if it could not finish.
+pub(crate) async fn play(
+    environment: &mut Environment,
+    workers: &mut Workers,
+    output: &Output,
+) -> Result<Verdict, String> {
+    let names = workers.names();
+    let service =
+        format!("{}/services/{SERVICE}, one key for each instance, under a lease of its own", environment.prefix);
+    let (instances, watcher) = (names[..WATCHER].join(", "), names[WATCHER].clone());
+    let facts = [("service", service.as_str()), ("instances", &instances), ("watcher", &watcher)];
+    output.title("Part 3: services", &facts);
+    let mut act = Services { environment, workers, output, picture: BTreeMap::new(), verdict: Verdict::default() };
+    act.all_register().await?;
+    act.instances_go().await?;
+    act.etcd_is_interrupted().await?;
+    act.ends().await
+}
+
+struct Services<'a> {
+    environment: &'a mut Environment,
+    workers: &'a mut Workers,
+    output: &'a Output,
+    /// The instances that the watcher knows: their addresses by id.
+    picture: BTreeMap<String, String>,
+    verdict: Verdict,
+}
+
+impl Services<'_> {
+    async fn all_register(&mut self) -> Outcome {
+        self.output.heading("1. One watches, all others register");
+        // All connect through the proxy. If etcd is the user's own, it cannot be restarted, but these connections can
+        // be broken.
+        let endpoints = [self.environment.proxy.endpoint()];
+        for _ in 0..=WATCHER {
+            self.workers.start(&self.environment.prefix, &endpoints).says("connected").await?;
+        }
+        self.workers.worker(WATCHER).ask(json!({"do": "watch_service", "name": SERVICE}))?;
+        for worker in KILLED..WATCHER {
+            let ttl = if worker == KILLED { SHORT_TTL } else { TTL };
+            let (id, address) = (self.id(worker), format!("10.0.0.{}:8080", worker + 1));
+            let register = json!({
+                "do": "register", "name": SERVICE, "id": id, "address": address, "ttl_ms": ttl.as_millis() as u64,
+            });
+            self.workers.worker(worker).ask(register)?;
+            let registered = self.workers.worker(worker).says("registered").await?;
+            let says = format!("registers {id} at {address}, with a TTL of {} s", ttl.as_secs());
+            self.output.at(time(&registered), Who::Worker(worker)).says(says);
+            self.watcher_sees("added", worker).await?;
+        }
+        Ok(())
+    }
+
+    async fn instances_go(&mut self) -> Outcome {
+        self.output.heading("2. One is killed, one deregisters");
+        let killed = boottime();
+        self.workers.worker(KILLED).kill();
+        self.output.at(killed, Who::Worker(KILLED)).says("killed by SIGKILL");
+        let took = self.watcher_sees("removed", KILLED).await?.saturating_sub(killed);
+        let seen = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
+        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY, seen);
+
+        let asked = boottime();
+        self.workers.worker(DEREGISTERS).ask(json!({"do": "deregister"}))?;
+        self.output.at(asked, Who::Worker(DEREGISTERS)).says("deregisters");
+        let took = self.watcher_sees("removed", DEREGISTERS).await?.saturating_sub(asked);
+        self.workers.worker(DEREGISTERS).says("deregistered").await?;
+        self.verdict.add(
+            "a deregistered instance is gone at once",
+            took < EXPIRY,
+            format!("after {:.1} ms", millis(took)),
+        );
+        Ok(())
+    }
+
+    async fn etcd_is_interrupted(&mut self) -> Outcome {
+        self.output.heading("3. etcd is interrupted, and an instance changes its address");
+        let (who, says) = self.environment.interrupt().await?;
+        self.output.now(who).says(says);
+        let id = self.id(MOVES);
+        self.workers.worker(MOVES).ask(json!({"do": "update", "address": "10.0.1.3:8080"}))?;
+        let updated = self.workers.worker(MOVES).says("updated").await?;
+        self.output.at(time(&updated), Who::Worker(MOVES)).says(format!("changes {id} to 10.0.1.3:8080"));
+        // The next event must be this change. So nothing was removed in the meantime, and no event was repeated.
+        self.watcher_sees("modified", MOVES).await?;
+        self.verdict.add(
+            "instances and the watch survive an interruption",
+            true,
+            format!("the next event is the change of {id}"),
+        );
+        Ok(())
+    }
+
+    /// Checks that the watcher's next event is this one, and returns the time at which the watcher received it.
+    async fn watcher_sees(&mut self, kind: &str, worker: usize) -> Result<Duration, String> {
+        let event = self.workers.worker(WATCHER).says("service").await?;
+        let (seen, id) = (text(&event, "type").to_owned(), text(&event, "id").to_owned());
+        let address = text(&event, "address").to_owned();
+        let line = self.output.at(time(&event), Who::Worker(WATCHER)).revision(number(&event, "revision"));
+        line.says(format!("sees: {seen} {id} at {address}"));
+        if seen == "removed" {
+            self.picture.remove(&id);
+        } else {
+            self.picture.insert(id.clone(), address);
+        }
+        let expected = self.id(worker);
+        if (seen.as_str(), &id) != (kind, &expected) {
+            return Err(format!("the watcher should have seen: {kind} {expected}"));
+        }
+        Ok(time(&event))
+    }
+
+    async fn ends(mut self) -> Result<Verdict, String> {
+        self.workers.worker(STAYS).ask(json!({"do": "discover", "name": SERVICE}))?;
+        let found: Event = self.workers.worker(STAYS).says("instances").await?;
+        let picture: Vec<_> = self.picture.iter().map(|(id, address)| format!("{id}={address}")).collect();
+        let (picture, found) = (picture.join(" "), text(&found, "instances").to_owned());
+        let seen = if picture == found { found.clone() } else { format!("{picture}; discover found {found}") };
+        self.verdict.add("the watcher has the same list as discover", picture == found, seen);
+        self.workers.leave().await?;
+        self.environment.nothing_is_left(&mut self.verdict).await?;
+        Ok(self.verdict)
+    }
+
+    /// The id of a worker's instance, such as `shop-rust`.
+    fn id(&self, worker: usize) -> String {
+        let name = self.output.name(worker).to_lowercase().replace("c++", "cpp").replace(' ', "-");
+        format!("{SERVICE}-{name}")
+    }
+}

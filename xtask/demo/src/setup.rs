@@ -1,0 +1,28 @@
+//! `cargo xtask setup`: downloads and builds what the other commands need, so that they start quickly.
+
+use std::env;
+use std::process::Command;
+
+use gocore_etcd_tests::Etcd;
+
+use crate::Outcome;
+use crate::build;
+
+pub(crate) fn run() -> Outcome {
+    println!("{}", version("rustc")?);
+    // PROTOC is set by .cargo/config.toml. It works, because this program was built with it.
+    println!("protoc: {}", version(&env::var("PROTOC").unwrap_or_else(|_| "protoc".into()))?);
+    println!("{}", Etcd::locate()?);
+    let programs = build::programs()?;
+    let languages: Vec<_> = programs.here.iter().map(|program| program.language.name()).collect();
+    println!("surfaces: {}", languages.join(", "));
+    if !programs.missing.is_empty() {
+        println!("missing: {}", programs.missing());
+    }
+    Ok(())
+}
+
+fn version(program: &str) -> Result<String, String> {
+    let output = Command::new(program).arg("--version").output().map_err(|error| format!("{program}: {error}"))?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}

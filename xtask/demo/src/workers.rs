@@ -1,0 +1,201 @@
+//! The workers: agent programs in their own OS processes, each in another language.
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::time::Duration;
+
+use gocore_etcd_tests::Agent;
+use gocore_etcd_tests::agents::{Language, Program};
+use gocore_etcd_tests::process::Event;
+use serde_json::{Value, json};
+use tokio::time::{Instant, timeout_at};
+
+/// How long an answer may take on a busy machine. Longer than any request timeout of the library.
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a worker may take to close before it is killed.
+const FAREWELL: Duration = Duration::from_secs(1);
+
+/// The number of workers in each act, which is the number of languages.
+const PARTS: usize = Language::ALL.len();
+
+/// The available programs and the running processes.
+pub(crate) struct Workers {
+    parts: Vec<Part>,
+    workers: Vec<Worker>,
+}
+
+struct Part {
+    name: String,
+    program: Program,
+}
+
+impl Workers {
+    /// Assigns a program to each worker, one per language. If languages are missing, the first program is used several
+    /// times.
+    pub(crate) fn of(mut programs: Vec<Program>) -> Workers {
+        while programs.len() < PARTS {
+            programs.push(programs[0].clone());
+        }
+        let mut parts = Vec::<Part>::new();
+        for program in programs {
+            let language = program.language;
+            let name = match parts.iter().filter(|part| part.program.language == language).count() {
+                0 => language.name().to_owned(),
+                played => format!("{} {}", language.name(), played + 1),
+            };
+            parts.push(Part { name, program });
+        }
+        Workers { parts, workers: Vec::new() }
+    }
+
+    /// The names of the workers, in order.
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.parts.iter().map(|part| part.name.clone()).collect()
+    }
+
+    /// Starts the next worker.
+    pub(crate) fn start(&mut self, prefix: &str, endpoints: &[String]) -> &mut Worker {
+        let Part { name, program } = &self.parts[self.workers.len()];
+        let agent = program.start(prefix, endpoints);
+        self.workers.push(Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() });
+        self.worker(self.workers.len() - 1)
+    }
+
+    /// As [`start`](Self::start), with a client that may start without etcd.
+    pub(crate) fn start_with_cache(&mut self, prefix: &str, endpoints: &[String], cache: &Path) {
+        let worker = self.worker_with_cache(self.workers.len(), prefix, endpoints, cache);
+        self.workers.push(worker);
+    }
+
+    /// Kills a worker and starts it again.
+    pub(crate) fn start_again(&mut self, place: usize, prefix: &str, endpoints: &[String], cache: &Path) {
+        self.workers[place].kill();
+        self.workers[place] = self.worker_with_cache(place, prefix, endpoints, cache);
+    }
+
+    fn worker_with_cache(&self, place: usize, prefix: &str, endpoints: &[String], cache: &Path) -> Worker {
+        let Part { name, program } = &self.parts[place];
+        let agent = program.start_with_cache(prefix, endpoints, cache);
+        Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() }
+    }
+
+    /// The worker with this number, from 0.
+    pub(crate) fn worker(&mut self, place: usize) -> &mut Worker {
+        &mut self.workers[place]
+    }
+
+    /// Asks all workers to close, which releases everything they hold.
+    pub(crate) fn ask_to_close(&mut self) {
+        for worker in &mut self.workers {
+            // This fails for a worker that was killed.
+            let _ = worker.ask(json!({"do": "close"}));
+        }
+    }
+
+    /// Closes all workers, which releases everything they hold. Returns their remaining events. New workers can be
+    /// started afterwards.
+    pub(crate) async fn leave(&mut self) -> Result<Vec<Vec<Event>>, String> {
+        self.ask_to_close();
+        let mut last_words = Vec::new();
+        // Keep them until all have ended, so that an interruption can still end the rest.
+        for worker in &mut self.workers {
+            last_words.push(worker.leaves().await?);
+        }
+        self.workers.clear();
+        Ok(last_words)
+    }
+
+    /// Waits until all workers have ended. Kills those that take too long.
+    pub(crate) async fn ended(mut self) {
+        let end = Instant::now() + FAREWELL;
+        for worker in &mut self.workers {
+            while let Ok(Some(_)) = timeout_at(end, worker.agent.next()).await {}
+        }
+    }
+}
+
+/// A running worker.
+pub(crate) struct Worker {
+    name: String,
+    agent: Agent,
+    killed: bool,
+    /// Events that arrived while another one was expected.
+    waiting: VecDeque<Event>,
+}
+
+impl Worker {
+    pub(crate) fn pid(&self) -> u32 {
+        self.agent.pid()
+    }
+
+    /// Sends SIGKILL.
+    pub(crate) fn kill(&mut self) {
+        self.killed = true;
+        self.agent.kill();
+    }
+
+    /// Sends a command.
+    pub(crate) fn ask(&mut self, command: Value) -> Result<(), String> {
+        self.agent.send(&command).map_err(|error| format!("{} does not listen: {error}", self.name))
+    }
+
+    /// Waits for the event `name`. Returns an error if the worker reports a failure instead.
+    pub(crate) async fn says(&mut self, name: &str) -> Result<Event, String> {
+        let event = self.first(&[name, "failed"]).await?;
+        if event.name() != name {
+            let (what, why) = (text(&event, "do"), text(&event, "message"));
+            return Err(format!("{} failed at `{what}`: {why}", self.name));
+        }
+        Ok(event)
+    }
+
+    /// Waits for the result of a guarded write. A failure is a valid result.
+    pub(crate) async fn outcome_of_write(&mut self) -> Result<Event, String> {
+        self.first(&["written", "failed"]).await
+    }
+
+    /// Waits until the worker has closed and ended. Returns its remaining events.
+    async fn leaves(&mut self) -> Result<Vec<Event>, String> {
+        if !self.killed {
+            self.says("closed").await?;
+        }
+        let end = Instant::now() + TIMEOUT;
+        loop {
+            match timeout_at(end, self.agent.next()).await {
+                Ok(Some(event)) => self.waiting.push_back(event),
+                Ok(None) => return Ok(self.waiting.drain(..).collect()),
+                Err(_) => return Err(format!("{} has closed and does not end within {TIMEOUT:?}", self.name)),
+            }
+        }
+    }
+
+    async fn first(&mut self, names: &[&str]) -> Result<Event, String> {
+        if let Some(at) = self.waiting.iter().position(|event| names.contains(&event.name())) {
+            return Ok(self.waiting.remove(at).expect("it was just seen there"));
+        }
+        let (end, name) = (Instant::now() + TIMEOUT, &self.name);
+        loop {
+            match timeout_at(end, self.agent.next()).await {
+                Ok(Some(event)) if names.contains(&event.name()) => return Ok(event),
+                Ok(Some(event)) => self.waiting.push_back(event),
+                Ok(None) => return Err(format!("{name} ended without `{}`", names[0])),
+                Err(_) => return Err(format!("{name} did not say `{}` within {TIMEOUT:?}", names[0])),
+            }
+        }
+    }
+}
+
+/// The time of an event as the worker measured it. All processes use the same clock, CLOCK_BOOTTIME.
+pub(crate) fn time(event: &Event) -> Duration {
+    event.body["at_ns"].as_u64().map_or(event.at, Duration::from_nanos)
+}
+
+/// The value of a text field.
+pub(crate) fn text<'a>(event: &'a Event, field: &str) -> &'a str {
+    event.body[field].as_str().unwrap_or_default()
+}
+
+/// The value of a number field.
+pub(crate) fn number(event: &Event, field: &str) -> i64 {
+    event.body[field].as_i64().unwrap_or_default()
+}
