@@ -24,7 +24,7 @@ try {
         std::cout << "this hour's export was started before\n";
         return 0;
     }
-    etcd::LockOptions three;
+    etcd::SharedLockOptions three;
     three.limit = 3;
     const auto permit = client.lock("exports", three);
     std::cout << "exporting\n";

@@ -61,11 +61,14 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         result.map_err(|error| if writes { given_up(error, Limit::Never, &self.key) } else { error })
     }
 
-    fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, fn(T, Arc<Background>) -> H> {
+    fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, Make<T, H>> {
         let Self { background: owner, key, work } = self;
         Ready { owner, limits: (Limit::Never, CancelToken::new()), key, writes, work, make: |made, _| made.into() }
     }
 }
+
+/// Turns the result of a call into its handle.
+type Make<T, H> = fn(T, Arc<Background>) -> H;
 
 fn chosen(version: i64) -> Option<i64> {
     (version != GOCORE_ETCD_PREVIOUS_VERSION).then_some(version)

@@ -18,7 +18,7 @@
 GOCORE_ETCD_BEGIN
 
 /// The settings of a manager. Empty fields select the default.
-struct ConfigManagerSettings {
+struct GOCORE_ETCD_CHANGED ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
     std::string name;
     /// The directory of the file. Default: the current directory.

@@ -18,6 +18,10 @@ struct ConfigSourceOptions {
     /// Allows a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
     /// "billing": loading "billing" returns them too, and saving it deletes them.
     bool allow_nested_name = false;
+};
+
+/// The options of a source with a history. Client::config_source takes these too.
+struct ConfigHistoryOptions : ConfigSourceOptions {
     /// Whether each save that changes something records a version: see ConfigSource::history.
     bool history = false;
     /// How many versions are kept, from 2 to 1,000, and how many bytes their copies may have together. 0: the limit that
@@ -39,6 +43,10 @@ struct ConfigSaveOptions {
     /// nothing is stored. Empty: in any case.
     std::optional<int64_t> if_revision = {};
     Timeout timeout = {};
+};
+
+/// The options of a save with a message. Every function that takes ConfigSaveOptions takes these too.
+struct ConfigMessageOptions : ConfigSaveOptions {
     /// The message that a source with a history records, at most 1,024 bytes. Other sources refuse it.
     std::string message = {};
 };
@@ -84,17 +92,37 @@ private:
 
 namespace detail {
 
-/// The options as a struct of C, which borrows the message. Empty if that contains NUL.
-inline std::optional<gocore_etcd_config_save_options> plain(const ConfigSaveOptions &options, Error &error) noexcept
+inline gocore_etcd_config_source_options plain(const ConfigSourceOptions &options) noexcept
+{
+    gocore_etcd_config_source_options plain = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
+    plain.allow_nested_name = options.allow_nested_name ? 1 : 0;
+    return plain;
+}
+
+inline gocore_etcd_config_source_options plain(const ConfigHistoryOptions &options) noexcept
+{
+    gocore_etcd_config_source_options plain = detail::plain(static_cast<const ConfigSourceOptions &>(options));
+    plain.history = options.history ? 1 : 0;
+    plain.history_max_versions = options.history_max_versions;
+    plain.history_max_bytes = options.history_max_bytes;
+    return plain;
+}
+
+inline std::optional<gocore_etcd_config_save_options> plain(const ConfigSaveOptions &options, Error &) noexcept
 {
     gocore_etcd_config_save_options plain = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
-    plain.message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
-    if (plain.message == nullptr)
-        return {};
     // In C, zero is the default and means no condition.
     if (options.if_revision)
         plain.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
     return plain;
+}
+
+/// The options as a struct of C, which borrows the message. Empty if that contains NUL.
+inline std::optional<gocore_etcd_config_save_options> plain(const ConfigMessageOptions &options, Error &error) noexcept
+{
+    auto plain = detail::plain(static_cast<const ConfigSaveOptions &>(options), error);
+    plain->message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
+    return plain->message == nullptr ? std::nullopt : plain;
 }
 
 /// A document as text for C.
@@ -190,7 +218,8 @@ public:
         });
     }
     /// Replaces the whole document. Returns the revision, or 0 for a file.
-    int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) const noexcept
+    template <typename Options = ConfigSaveOptions>
+    int64_t save(const std::string &json, const Options &options, Error &error) const noexcept
     {
         const auto given = detail::plain(options, error);
         const char *document = given ? detail::json_text(json, error) : nullptr;
@@ -201,8 +230,8 @@ public:
         return revision;
     }
     /// As save, without blocking; see load_async. The handler is `handler(int64_t revision, Error)`.
-    template <typename Handler>
-    bool save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler,
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    bool save_async(const std::string &json, const Options &options, Handler &&handler,
                     Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
@@ -215,7 +244,8 @@ public:
     }
     /// Loads the document of `other` and saves it here. Unlike JSON text, this keeps how the values were written: 1.10
     /// stays 1.10.
-    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options, Error &error) const noexcept
+    template <typename Options = ConfigSaveOptions>
+    int64_t save_from(const ConfigSource &other, const Options &options, Error &error) const noexcept
     {
         int64_t revision = 0;
         if (const auto plain = detail::plain(options, error))
@@ -224,8 +254,8 @@ public:
         return revision;
     }
     /// As save_from, without blocking; see save_async.
-    template <typename Handler>
-    bool save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler,
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    bool save_from_async(const ConfigSource &other, const Options &options, Handler &&handler,
                          Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
@@ -235,7 +265,7 @@ public:
                                                              detail::Slot(error));
         });
     }
-    /// Lists the versions that sources with ConfigSourceOptions::history have recorded, the oldest first. UNSUPPORTED
+    /// Lists the versions that sources with ConfigHistoryOptions::history have recorded, the oldest first. UNSUPPORTED
     /// for a file, as are load_version, rollback and forget_history.
     std::vector<ConfigVersion> history(Timeout timeout, Error &error) const noexcept
     {
@@ -280,7 +310,8 @@ public:
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
     /// change. The errors are those of load_version and save, and CONFLICT if somebody else saves during the call.
-    int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
+    template <typename Options = ConfigSaveOptions>
+    int64_t rollback(int64_t version, const Options &options, Error &error) const noexcept
     {
         int64_t revision = 0;
         if (const auto plain = detail::plain(options, error))
@@ -289,8 +320,8 @@ public:
         return revision;
     }
     /// As rollback, without blocking; see save_async.
-    template <typename Handler>
-    bool rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler,
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    bool rollback_async(int64_t version, const Options &options, Handler &&handler,
                         Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
@@ -360,21 +391,23 @@ public:
     {
         detail::thrown([&](Error &error) { return load_async(timeout, std::forward<Handler>(handler), error); });
     }
-    int64_t save(const std::string &json, const ConfigSaveOptions &options = {}) const
+    template <typename Options = ConfigSaveOptions>
+    int64_t save(const std::string &json, const Options &options = {}) const
     {
         return detail::thrown([&](Error &error) { return save(json, options, error); });
     }
-    template <typename Handler>
-    void save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler) const
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    void save_async(const std::string &json, const Options &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
     }
-    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options = {}) const
+    template <typename Options = ConfigSaveOptions>
+    int64_t save_from(const ConfigSource &other, const Options &options = {}) const
     {
         return detail::thrown([&](Error &error) { return save_from(other, options, error); });
     }
-    template <typename Handler>
-    void save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler) const
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    void save_from_async(const ConfigSource &other, const Options &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return save_from_async(other, options, std::forward<Handler>(handler), error);
@@ -402,12 +435,13 @@ public:
             return load_version_async(version, timeout, std::forward<Handler>(handler), error);
         });
     }
-    int64_t rollback(int64_t version, const ConfigSaveOptions &options = {}) const
+    template <typename Options = ConfigSaveOptions>
+    int64_t rollback(int64_t version, const Options &options = {}) const
     {
         return detail::thrown([&](Error &error) { return rollback(version, options, error); });
     }
-    template <typename Handler>
-    void rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler) const
+    template <typename Handler, typename Options = ConfigSaveOptions>
+    void rollback_async(int64_t version, const Options &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) {
             return rollback_async(version, options, std::forward<Handler>(handler), error);
@@ -438,14 +472,11 @@ private:
 template <typename Client> class WithConfigSources {
 public:
     /// Opens the configuration `name` in etcd. An empty name means "config". Sends no request. Empty on an error.
-    std::optional<ConfigSource> config_source(const std::string &name, const ConfigSourceOptions &options,
+    template <typename Options = ConfigSourceOptions>
+    std::optional<ConfigSource> config_source(const std::string &name, const Options &options,
                                               Error &error) const noexcept
     {
-        gocore_etcd_config_source_options given = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
-        given.allow_nested_name = options.allow_nested_name ? 1 : 0;
-        given.history = options.history ? 1 : 0;
-        given.history_max_versions = options.history_max_versions;
-        given.history_max_bytes = options.history_max_bytes;
+        const gocore_etcd_config_source_options given = detail::plain(options);
         const char *text = detail::config_name(name, error);
         if (text == nullptr)
             return {};
@@ -462,7 +493,8 @@ public:
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    ConfigSource config_source(const std::string &name, const ConfigSourceOptions &options = {}) const
+    template <typename Options = ConfigSourceOptions>
+    ConfigSource config_source(const std::string &name, const Options &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return config_source(name, options, error); });
     }

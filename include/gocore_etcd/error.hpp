@@ -29,7 +29,8 @@
 #endif
 
 // A program may contain object files that were compiled with the header of an earlier version. So public classes keep
-// their size, and inline functions in `detail` whose own classes or results have grown get a new name.
+// their size, and inline functions in `detail` whose own classes or results have grown get a new name. So does
+// ConfigManagerSettings, which has grown.
 #define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v4")]]
 
 GOCORE_ETCD_BEGIN

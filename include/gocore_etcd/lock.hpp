@@ -18,6 +18,10 @@ struct LockOptions {
     Timeout timeout = {};
     /// Ends the waiting early. try_lock ignores it, because it does not wait for others.
     const CancelToken *cancel = nullptr;
+};
+
+/// The options of a reader or of a semaphore's permit. Every function that takes LockOptions takes these too.
+struct SharedLockOptions : LockOptions {
     /// Whether to hold the lock as a reader, together with other readers. The plain lock is the writer.
     bool shared = false;
     /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
@@ -96,6 +100,12 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_lock_options plain(const LockOptions &opt
     gocore_etcd_lock_options plain = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     plain.ttl_ms = options.ttl.count();
     plain.once = options.timeout.is_single_try() ? 1 : 0;
+    return plain;
+}
+
+inline gocore_etcd_lock_options plain(const SharedLockOptions &options) noexcept
+{
+    gocore_etcd_lock_options plain = detail::plain(static_cast<const LockOptions &>(options));
     plain.shared = options.shared ? 1 : 0;
     plain.limit = options.limit;
     return plain;
@@ -113,7 +123,8 @@ inline const char *lock_name(const std::string &key, Error &error) noexcept
 template <typename Client> class WithLocks {
 public:
     /// Waits for a lock and acquires it. Empty on an error.
-    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const LockOptions &options,
+    template <typename Options = LockOptions>
+    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const Options &options,
                                            Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
@@ -126,7 +137,8 @@ public:
         return detail::taken_as<Lock>(lock);
     }
     /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
-    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
+    template <typename Options = LockOptions>
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options,
                                                Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
@@ -139,8 +151,8 @@ public:
     }
     /// As lock, without blocking. `handler(std::optional<Lock>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
-    template <typename Handler>
-    bool lock_async(const std::string &key, const LockOptions &options, Handler &&handler, Error &error) const noexcept
+    template <typename Handler, typename Options = LockOptions>
+    bool lock_async(const std::string &key, const Options &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::plain(options);
         const char *name = detail::lock_name(key, error);
@@ -163,16 +175,18 @@ public:
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Lock lock(const std::string &key, const LockOptions &options = {}) const
+    template <typename Options = LockOptions>
+    Lock lock(const std::string &key, const Options &options = {}) const
     {
         return *detail::thrown([&](Error &error) { return lock(key, options, error); });
     }
-    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options = {}) const
+    template <typename Options = LockOptions>
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options = {}) const
     {
         return detail::thrown([&](Error &error) { return try_lock(key, options, error); });
     }
-    template <typename Handler>
-    void lock_async(const std::string &key, const LockOptions &options, Handler &&handler) const
+    template <typename Handler, typename Options = LockOptions>
+    void lock_async(const std::string &key, const Options &options, Handler &&handler) const
     {
         detail::thrown([&](Error &error) { return lock_async(key, options, std::forward<Handler>(handler), error); });
     }

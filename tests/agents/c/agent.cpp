@@ -14,7 +14,7 @@ public:
     void obey(const std::string &what, const std::string &line)
     {
         const auto key = text(line, "key");
-        etcd::LockOptions options;
+        etcd::SharedLockOptions options;
         options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
         options.shared = number_of(line.c_str(), "shared") == 1;
         if (what == "lock") {
@@ -51,7 +51,7 @@ private:
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
     /// others.
-    void turn(const std::string &key, const etcd::LockOptions &options, const std::string &counter)
+    void turn(const std::string &key, const etcd::SharedLockOptions &options, const std::string &counter)
     {
         auto lock = client_.lock(key, options);
         const auto before = client_.kv().get(counter);

@@ -33,7 +33,8 @@ async fn of_many_hosts_exactly_one_starts_each_period() {
     }
     for period in 1..=15 {
         let mut hosts = JoinSet::new();
-        for client in clients.iter().cloned() {
+        for client in &clients {
+            let client = client.clone();
             hosts.spawn(async move {
                 let Some(run) = once(&client, due(period)).await else { return 0 };
                 run.finish().await.expect("finish");

@@ -7,7 +7,7 @@
 
 static void permits_and_readers(const etcd::Client &client)
 {
-    etcd::LockOptions two, reader, invalid;
+    etcd::SharedLockOptions two, reader, invalid;
     two.limit = 2;
     reader.shared = true;
     invalid.limit = -1;

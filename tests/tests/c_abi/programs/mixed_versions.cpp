@@ -70,6 +70,8 @@ static_assert(offsetof(etcd::Range, revision) == offsetof(OlderRange, revision))
 static_assert(sizeof(etcd::GetOptions) == 2 * sizeof(int64_t));
 static_assert(sizeof(etcd::Config) == sizeof(OlderConfig));
 static_assert(sizeof(etcd::LockOptions) == 2 * sizeof(std::chrono::milliseconds) + sizeof(void *));
+static_assert(sizeof(etcd::ConfigSourceOptions) == sizeof(bool));
+static_assert(sizeof(etcd::ConfigSaveOptions) == sizeof(std::optional<int64_t>) + sizeof(etcd::Timeout));
 static_assert(sizeof(etcd::Timeout) == sizeof(std::chrono::milliseconds));
 
 int64_t older_part();
