@@ -70,7 +70,12 @@ struct Version {
 }
 
 pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
-    let versions = source.history().await?.into_iter().map(|it| Version {
+    let versions = source.history().await?;
+    // The hint is left out for a user who may only read the history.
+    if Editor(source).differs_from_history().await.unwrap_or(false) {
+        say("the stored configuration differs from the newest version: it has changes that are not recorded yet");
+    }
+    let versions = versions.into_iter().map(|it| Version {
         version: it.version,
         revision: it.revision,
         time: humantime::format_rfc3339_seconds(it.time).to_string(),
@@ -87,13 +92,27 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
 }
 
 pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<()> {
-    let (revision, target) = Editor(source).rollback(version).await?;
+    let (revision, target, nested) = Editor(source).rollback(version).await?;
+    if let Some(key) = nested {
+        say(&format!(
+            "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
+        ));
+    }
     say(&format!("{name} was rolled back to {target}, and saved at revision {revision}"));
     Ok(())
 }
 
 pub(super) async fn forget(source: &EtcdSource, name: &str) -> Outcome<()> {
     source.forget_history().await?;
-    say(&format!("the history of {name} was deleted; etcd keeps deleted values until its next compaction"));
+    say(&format!(
+        "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
+    ));
+    let name = name.trim_matches('/');
+    for (slash, _) in name.match_indices('/') {
+        let outer = &name[..slash];
+        say(&format!(
+            "warning: a history of {outer} also has copies of these values; `config forget {outer}` deletes them"
+        ));
+    }
     Ok(())
 }

@@ -186,14 +186,14 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         }
         Command::Diff { name, file, version } => {
             let differs = match file {
-                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, &file).await?,
+                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, "", &file).await?,
                 None => diff_version(&open(&name)?, &name, version).await?,
             };
             return Ok(ExitCode::from(u8::from(differs)));
         }
         Command::Export { name, file } => file::write(&load(&open(&name)?).await?, &file)?,
         Command::Import { name, file, dry_run: true, .. } => {
-            diff(&open(&name)?, &name, &file::read(&file)?, &file).await?;
+            diff(&open(&name)?, &name, &file::read(&file)?, "", &file).await?;
         }
         Command::Import { name, file, recording, .. } => {
             recording.run(open(&name)?, &name, async |source| import(source, &name, &file).await).await?;
@@ -277,21 +277,24 @@ async fn import(source: &EtcdSource, name: &str, file: &str) -> Outcome<()> {
     Ok(())
 }
 
-/// Prints what saving `new` would change. Returns whether there is a difference.
-async fn diff(source: &EtcdSource, name: &str, new: &Document, label: &str) -> Outcome<bool> {
-    let stored = warned(Editor(source).load_readable().await?);
-    let (old_text, new_text) = (stored.to_yaml(), new.to_yaml());
+/// Prints what saving `new` would change. Returns whether there is a difference. `malformed` has the lines for new
+/// values that are not valid YAML.
+async fn diff(source: &EtcdSource, name: &str, new: &Document, malformed: &str, label: &str) -> Outcome<bool> {
+    let (stored, stored_malformed) = Editor(source).load_readable().await?;
+    let stored = warned(stored);
+    let (old_text, new_text) =
+        (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
     text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
-    // The lines do not show the tags and malformed values that the warnings name.
+    // The lines do not show the tags that the warnings name.
     Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
 }
 
 async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<bool> {
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
-    let document = Editor(source).load_readable_version(version).await?;
+    let (document, malformed) = Editor(source).load_readable_version(version).await?;
     document.warnings().iter().for_each(|warning| say(&format!("warning: {label}: {warning}")));
-    diff(source, name, &document, &label).await
+    diff(source, name, &document, &malformed, &label).await
 }
 
 async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {

@@ -45,7 +45,9 @@ async fn an_earlier_run_is_a_warning_and_a_future_one_an_error_until_it_is_reset
     assert!(skipped.err.starts_with("gocore-etcd: a job was not started: an earlier run"), "{skipped:?}");
     earlier.finish().await.unwrap();
 
-    assert_eq!(shell.run(&["once", "a", "--due", "2999-01-01T00:00:00Z", "--", "true"]).await.code, 0);
+    assert_eq!(shell.run(&["once", "a", "--due", "2999-01-01T00:00:00Z", "--", "true"]).await.code, 64);
+    let ahead = (UNIX_EPOCH.elapsed().unwrap().as_secs() + 7200).to_string();
+    assert_eq!(shell.run(&["once", "a", "--due", &ahead, "--", "true"]).await.code, 0);
     let refused = hourly().await;
     assert_eq!((refused.code, refused.out.as_str()), (65, ""), "{refused:?}");
     let reset: Vec<_> = refused.err.split('`').nth(1).unwrap().split(' ').skip(1).collect();

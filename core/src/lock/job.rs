@@ -35,6 +35,8 @@ const OP: &str = "job.once";
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 const MAX_PAUSE: Duration = Duration::from_millis(250);
+/// How far a due time may be ahead of this host's clock, in milliseconds. Its run blocks all earlier periods.
+const MAX_DUE_AHEAD: u64 = 24 * 60 * 60 * 1000;
 
 /// When a job is due, and how it runs. For [`Client::once_with`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,7 +61,7 @@ impl OnceOptions {
     }
 
     /// The call is for this due time, which a scheduler with a calendar has computed. All hosts must pass the same
-    /// time, to the millisecond. The call does not wait for it.
+    /// time, to the millisecond. The call does not wait for it, and refuses one more than 24 hours in the future.
     pub fn due(time: SystemTime) -> Self {
         Self { schedule: Schedule::Due(time), ttl: Duration::ZERO, retry: false }
     }
@@ -87,6 +89,9 @@ impl OnceOptions {
                 millis(time).ok_or_else(|| Error::invalid(OP, "due", "must be in the years 1970 to 9999"))?
             }
         };
+        if due > now + MAX_DUE_AHEAD {
+            return Err(Error::invalid(OP, "due", "must not be more than 24 hours in the future"));
+        }
         Ok(Period { due, now, retry: self.retry })
     }
 }
@@ -222,8 +227,9 @@ fn is_open(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bo
         Verdict::Started => Ok(false),
         Verdict::Ahead(by) => {
             let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
-            let why =
-                format!("the last run is due {seconds} s in the future: check the clocks here and on host {host}");
+            let why = format!(
+                "the last run is due {seconds} s in the future: check the clocks and due times here and on host {host}"
+            );
             Err(store.unusable(OP, &why))
         }
     }

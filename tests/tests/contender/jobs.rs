@@ -61,7 +61,10 @@ async fn a_period_is_due_at_its_start_and_its_run_is_listed() {
     let job = client.jobs().await.expect("jobs").remove(0);
     assert_eq!((job.name.as_str(), job.due, job.state, job.token), ("a/job", run.due(), JobState::Failed, run.token()));
     assert!(job.reason == "é".repeat(200) && job.duration.is_some() && job.pid == std::process::id(), "{job:?}");
-    for (options, argument) in [(OnceOptions::every(Duration::ZERO), "every: "), (due(1 << 40), "due: ")] {
+    let too_late = OnceOptions::due(SystemTime::now() + Duration::from_secs(2 * 86_400));
+    for (options, argument) in
+        [(OnceOptions::every(Duration::ZERO), "every: "), (due(1 << 40), "due: "), (too_late, "due: ")]
+    {
         let error = client.once_with("job", options).await.expect_err(argument);
         assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains(argument), "{error}");
     }
@@ -113,7 +116,7 @@ async fn a_record_far_in_the_future_or_malformed_is_an_error_with_the_command_th
         client.once("job", Duration::from_secs(1)).await
     };
     assert!(ahead(100).await.expect("clocks may differ a little").is_none());
-    let error = ahead(86_400).await.expect_err("a wrong clock").to_string();
+    let error = ahead(3600).await.expect_err("a wrong clock").to_string();
     let host = client.jobs().await.expect("jobs").remove(0).host;
     assert!(error.contains(&format!("host {host}")) && error.contains("`gocore-etcd jobs --reset job`"), "{error}");
     client.kv().put(RECORD, "[").await.expect("put");
@@ -145,4 +148,21 @@ async fn a_claim_and_a_result_whose_answers_are_lost_are_recognized() {
     let (finished, ()) = tokio::join!(timeout(SOON, run.finish()), lose_answer_at(JobState::Succeeded));
     finished.expect("in time").expect("it finds its own result");
     assert_eq!((run.attempt(), Kind::Lock.contenders(&etcd, "job").await.len()), (1, 0));
+}
+
+#[tokio::test]
+async fn a_finish_that_times_out_releases_the_lock_and_warns_of_the_result() {
+    let server = Server::plain().await;
+    let log = Log::begin("gocore_etcd_core::lock::job=warn");
+    let proxy = Proxy::start(server.address());
+    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let run = once(&ours, due(1)).await.expect("the first");
+    proxy.hold_requests();
+    timeout(Duration::from_millis(50), run.finish()).await.expect_err("no answer");
+    assert!(!run.is_held());
+    assert_eq!(log.lines(&["WARN", "result may not be recorded"]).len(), 1);
+    proxy.pass();
+    let is_released = async || Kind::Lock.contenders(&etcd, "job").await.is_empty().then_some(());
+    eventually(SOON, "the lock is released while the run exists", is_released).await;
+    drop(run);
 }

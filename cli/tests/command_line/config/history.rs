@@ -89,3 +89,47 @@ async fn a_user_without_the_permission_saves_and_is_told_which_one_is_missing() 
     config(&shell, &["rollback", "app"], 0).await;
     assert_eq!(config(&shell, &["get", "app", "port"], 0).await.out, "1\n");
 }
+
+#[tokio::test]
+async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version() {
+    // The revisions of other tests would hide the deleted key.
+    let server = Server::plain().await;
+    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
+    let kv = client_of(&server).await.kv();
+    let undone = async || {
+        config(&shell, &["rollback", "app"], 0).await;
+        config(&shell, &["get", "app"], 0).await.out
+    };
+    config(&shell, &["set", "app", "a", "1"], 0).await;
+    config(&shell, &["set", "app", "a", "2"], 0).await;
+    assert_eq!(config(&shell, &["history", "app"], 0).await.err, "");
+    kv.put("/go-core/config/app/b", "2").await.unwrap();
+    assert!(config(&shell, &["history", "app"], 0).await.err.contains("not recorded"));
+    kv.delete("/go-core/config/app/b").await.unwrap();
+    kv.put("/other", "").await.unwrap();
+    assert_eq!(undone().await, "a: 2\nb: 2\n");
+    for value in ["3", "2"] {
+        kv.put("/go-core/config/app/b", value).await.unwrap();
+    }
+    assert_eq!(undone().await, "a: 2\nb: 3\n");
+    // Writing the same value again is no change.
+    kv.put("/go-core/config/app/b", "3").await.unwrap();
+    assert_eq!(undone().await, "a: 2\nb: 2\n");
+}
+
+#[tokio::test]
+async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
+    let shell = Shell::open().await;
+    config(&shell, &["set", "app", "a", "1"], 0).await;
+    shell.client.kv().put(shell.client.key(["config", "app", "pw"]), "*abc").await.unwrap();
+    let diff = config(&shell, &["diff", "app", "--version", "1"], 1).await;
+    assert!(diff.out.contains("\n-# not valid YAML: pw: *abc\n"), "{diff:?}");
+    assert!(!config(&shell, &["rollback", "app", "1"], 0).await.err.contains("nested"));
+    let diff = config(&shell, &["diff", "app", "--version", "2"], 1).await;
+    assert!(diff.out.contains("\n+# not valid YAML: pw: *abc\n"), "{diff:?}");
+
+    config(&shell, &["set", "app/eu", "port", "1", "--allow-nested-name"], 0).await;
+    assert!(config(&shell, &["rollback", "app", "1"], 0).await.err.contains("keys such as eu/port"));
+    let forget = config(&shell, &["forget", "app/eu", "--allow-nested-name"], 0).await;
+    assert!(forget.err.contains("`config forget app`") && forget.err.contains("`config rollback`"), "{forget:?}");
+}

@@ -37,19 +37,26 @@ pub struct Editor<'a>(pub &'a EtcdSource);
 
 impl Editor<'_> {
     /// As [`EtcdSource::load`], but leaves out values that are not valid YAML, which the warnings then name. If nothing is
-    /// stored, the document is empty.
-    pub async fn load_readable(&self) -> Result<Document> {
+    /// stored, the document is empty. Also returns those values, as one comment line each.
+    pub async fn load_readable(&self) -> Result<(Document, String)> {
         let stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
-        Ok(stored.readable(&self.0.prefix))
+        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored)))
     }
 
     /// As [`EtcdSource::load_version`], but leaves out values as [`Editor::load_readable`] does.
-    pub async fn load_readable_version(&self, version: Option<i64>) -> Result<Document> {
-        Ok(self.0.stored_version("config.load_version", version).await?.readable(&self.0.prefix))
+    pub async fn load_readable_version(&self, version: Option<i64>) -> Result<(Document, String)> {
+        let stored = self.0.stored_version("config.load_version", version).await?;
+        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored)))
     }
 
-    /// As [`EtcdSource::rollback`]. Also returns to what, such as `version 3`.
-    pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String)> {
+    /// Whether versions are recorded, and the newest is not what is stored.
+    pub async fn differs_from_history(&self) -> Result<bool> {
+        self.0.differs_from_history().await
+    }
+
+    /// As [`EtcdSource::rollback`]. Also returns to what, such as `version 3`, and a changed or deleted key that may
+    /// belong to a nested configuration.
+    pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String, Option<String>)> {
         self.0.roll_back(version, None).await
     }
 
@@ -157,8 +164,15 @@ impl Editor<'_> {
     }
 }
 
+fn malformed_lines(stored: &Stored) -> String {
+    let line = |(key, _): (&Vec<u8>, _)| {
+        Some(format!("# not valid YAML: {}: {}\n", printable(key), stored.leaves.get(key)?.text.escape_ascii()))
+    };
+    stored.malformed().filter_map(line).collect()
+}
+
 /// Only the name in its comment shows that a key with a slash is one of this configuration.
-fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
+pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
     key.contains(&b'/') && leaf.name.is_none()
 }
 

@@ -6,9 +6,10 @@
 use std::sync::Arc;
 
 use super::EtcdSource;
+use super::edits::may_be_nested;
 use super::leaves::{Leaves, Stored};
 use crate::config::document::Document;
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KvClient;
 use crate::range::Range;
 
@@ -135,8 +136,20 @@ impl EtcdSource {
         self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.all())).await.map(drop)
     }
 
-    /// Returns the new revision, and the name of what was stored.
-    pub(super) async fn roll_back(&self, version: Option<i64>, revision: Option<i64>) -> Result<(i64, String)> {
+    /// Whether versions are recorded, and the newest is not what is stored.
+    pub(super) async fn differs_from_history(&self) -> Result<bool> {
+        let kv = self.kv("config.history");
+        let digest = copy::digest(&copy::encode(&super::read(&kv, &self.prefix, 0).await?.leaves));
+        Ok(self.read_log(&kv).await?.entries.last().is_some_and(|newest| !newest.has(&digest)))
+    }
+
+    /// Returns the new revision, the name of what was stored, and a changed or deleted key that may belong to a nested
+    /// configuration.
+    pub(super) async fn roll_back(
+        &self,
+        version: Option<i64>,
+        revision: Option<i64>,
+    ) -> Result<(i64, String, Option<String>)> {
         const OP: &str = "config.rollback";
         check(OP, version)?;
         self.recorder.check(OP)?;
@@ -149,9 +162,14 @@ impl EtcdSource {
             Some(version) => self.recorded(&kv, &self.read_log(&kv).await?, version).await?,
             None => self.previous(&kv, &current).await?,
         };
+        let nested = current
+            .leaves
+            .iter()
+            .find(|(key, leaf)| may_be_nested(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text));
+        let nested = nested.map(|(key, _)| printable(key));
         let saved = self.replace(&kv, &current, leaves, &format!("rollback to {name}")).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;
-        Ok((saved, name))
+        Ok((saved, name, nested))
     }
 
     /// The keys and values of a version, or of the state before the last change.

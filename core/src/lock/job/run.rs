@@ -37,6 +37,21 @@ struct Ending {
     is_recorded: bool,
 }
 
+/// Gives up a run if recording its result fails or is cancelled, as by the timeout of a call in Python or C.
+struct Unrecorded<'a>(Option<&'a Run>);
+
+impl Drop for Unrecorded<'_> {
+    fn drop(&mut self) {
+        if let Some(run) = self.0 {
+            tracing::warn!(
+                job = run.store.name,
+                "a job's result may not be recorded: the run may count as interrupted"
+            );
+            run.lock.owner().release_in_background();
+        }
+    }
+}
+
 impl Run {
     pub(super) fn new(store: JobStore, owner: Owner, claim: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
@@ -63,7 +78,7 @@ impl Run {
     /// is then released in the background. After an error, the run may count as interrupted.
     ///
     /// # Cancel safety
-    /// When the future is dropped, the result may or may not be recorded. Call again, or drop the run.
+    /// When the future is dropped, the result may or may not be recorded, and the lock is released in the background.
     pub async fn finish(&self) -> Result<()> {
         Box::pin(self.end("job.finish", None)).await
     }
@@ -86,17 +101,12 @@ impl Run {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
             let end = ending.end.get_or_insert(End { duration, failure }).clone();
             let record = Record { end: Some(end), ..self.claim.clone() };
-            match self.store.replace(op, owner, self.revision, &record, deadline).await {
-                Ok(Written::At(_)) => {}
+            let mut unrecorded = Unrecorded(Some(self));
+            if let Written::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
                 // Releasing shows whether the lock was lost, and another run has started.
-                Ok(Written::Changed(_)) => {
-                    tracing::info!(job = self.store.name, "a job's record changed during its run")
-                }
-                Err(error) => {
-                    owner.release_in_background();
-                    return Err(error);
-                }
+                tracing::info!(job = self.store.name, "a job's record changed during its run");
             }
+            unrecorded.0.take();
             ending.is_recorded = true;
         }
         drop(ending);

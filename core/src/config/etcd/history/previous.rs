@@ -10,6 +10,8 @@ use crate::range::Range;
 
 /// How many saves without a change are skipped in etcd's revisions.
 const MAX_SKIPPED: usize = 100;
+/// How many of etcd's newest revisions are searched for a key that was added and deleted again. Each takes a request.
+const MAX_SEARCHED: usize = 32;
 
 impl EtcdSource {
     pub(super) async fn previous(&self, kv: &KvClient, current: &Stored) -> Result<Target> {
@@ -19,17 +21,25 @@ impl EtcdSource {
             log => log?,
         };
         let digest = copy::digest(&copy::encode(&current.leaves));
+        let last_put = current.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(0);
+        let last_recorded = log.entries.last().map_or(0, |newest| newest.revision);
+        if let Some(target) = found(self.before_recent_deletion(kv, current, last_put.max(last_recorded)).await)? {
+            return Ok(target);
+        }
         if let [.., before, newest] = &log.entries[..]
             && newest.has(&digest)
         {
+            // Others may have changed a value, and changed it back.
+            if last_put > last_recorded {
+                let stored = self.in_revisions(kv, current).await;
+                if let Some(target) = found(stored.map(|stored| stored.filter(|it| it.revision > last_recorded)))? {
+                    return Ok(target);
+                }
+            }
             return self.recorded(kv, &log, before.version).await;
         }
-        match self.in_revisions(kv, current).await {
-            Ok(Some(stored)) => {
-                return Ok(Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) });
-            }
-            Err(error) if error.kind() != ErrorKind::Compacted => return Err(error),
-            Ok(None) | Err(_) => {}
+        if let Some(target) = found(self.in_revisions(kv, current).await)? {
+            return Ok(target);
         }
         match log.entries.last().filter(|newest| !newest.has(&digest)) {
             Some(newest) => self.recorded(kv, &log, newest.version).await,
@@ -38,6 +48,18 @@ impl EtcdSource {
                 Err(self.error(ErrorKind::NotFound, kv.op(), why))
             }
         }
+    }
+
+    /// The last state after the revision `since` that has more keys than `current`, among etcd's newest revisions. A key
+    /// that was added and deleted again leaves nothing in `current` by which to find it.
+    async fn before_recent_deletion(&self, kv: &KvClient, current: &Stored, since: i64) -> Result<Option<Stored>> {
+        for revision in (since + 1..current.revision).rev().take(MAX_SEARCHED) {
+            let listing = kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await?;
+            if listing.count > current.leaves.len() as u64 {
+                return read(kv, &self.prefix, revision).await.map(Some);
+            }
+        }
+        Ok(None)
     }
 
     /// The last other document in etcd's revisions. Skips states without any, because the Go package deletes before it
@@ -86,5 +108,15 @@ impl EtcdSource {
             if had_more(middle).await? { low = middle } else { high = middle }
         }
         Ok(Some(low))
+    }
+}
+
+/// The result of a search in etcd's revisions. Reaching a compacted one counts as finding nothing.
+fn found(searched: Result<Option<Stored>>) -> Result<Option<Target>> {
+    let target =
+        |stored: Stored| Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) };
+    match searched {
+        Err(error) if error.kind() == ErrorKind::Compacted => Ok(None),
+        searched => Ok(searched?.map(target)),
     }
 }
