@@ -5,3 +5,4 @@ pub mod history;
 pub mod limits;
 pub mod periods;
 pub mod remains;
+pub mod staleness;

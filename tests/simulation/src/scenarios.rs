@@ -8,16 +8,19 @@ use crate::world::{Options, Report, run};
 mod addresses;
 mod calm;
 mod config;
+mod discovery;
 mod election;
-mod job;
 mod history;
+mod job;
 mod kv;
 mod late;
 mod lock;
 mod loss;
 mod member;
+mod pages;
 mod services;
 mod shared;
+mod status;
 mod watch;
 
 /// A scenario with a name, by which it can be repeated.
@@ -48,6 +51,9 @@ pub const ALL: &[Scenario] = &[
         name: "addresses",
         run: |options, settings| run(options, Settings { members: 3, ..settings }, addresses::run),
     },
+    Scenario { name: "discovery", run: |options, settings| run(options, settings, discovery::run) },
+    Scenario { name: "pages", run: |options, settings| run(options, settings, pages::run) },
+    Scenario { name: "status", run: |options, settings| run(options, settings, status::run) },
     Scenario { name: "config", run: |options, settings| run(options, settings, config::run) },
     Scenario { name: "history", run: |options, settings| run(options, settings, history::run) },
 ];

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use gocore_etcd_core::{Change, KeyValue, WatchUpdate};
+use tokio::time::Instant;
 
 use crate::network::locked;
 use crate::store::PUT;
@@ -16,7 +17,7 @@ type Recorded = (i64, Vec<u8>, Option<Vec<u8>>);
 
 /// Every change since the world began.
 #[derive(Clone, Default)]
-pub struct History(Arc<Mutex<Vec<Recorded>>>);
+pub struct History(Arc<Mutex<Vec<(Recorded, Instant)>>>);
 
 impl History {
     /// Records what happens in this world from now on.
@@ -26,7 +27,7 @@ impl History {
         world.cluster.observe(Box::new(move |event| {
             if let Some(kv) = event.kv.clone() {
                 let value = (event.r#type == PUT).then_some(kv.value);
-                locked(&recorded).push((kv.mod_revision, kv.key, value));
+                locked(&recorded).push(((kv.mod_revision, kv.key, value), Instant::now()));
             }
         }));
         history
@@ -35,7 +36,7 @@ impl History {
     /// The keys below `prefix` at `revision`.
     pub fn state(&self, prefix: &str, revision: i64) -> State {
         let mut state = State::new();
-        for (_, key, value) in locked(&self.0).iter().take_while(|(at, ..)| *at <= revision) {
+        for (_, key, value) in locked(&self.0).iter().map(|(change, _)| change).take_while(|(at, ..)| *at <= revision) {
             if key.starts_with(prefix.as_bytes()) {
                 match value {
                     Some(value) => drop(state.insert(key.clone(), value.clone())),
@@ -46,11 +47,20 @@ impl History {
         state
     }
 
+    /// When the first change below `prefix` after `revision` was made.
+    pub fn next_change(&self, prefix: &str, revision: i64) -> Option<Instant> {
+        let all = locked(&self.0);
+        let later = &all[all.partition_point(|((at, ..), _)| *at <= revision)..];
+        later.iter().find(|((_, key, _), _)| key.starts_with(prefix.as_bytes())).map(|(_, time)| *time)
+    }
+
     /// The changes below `prefix` after the revision `after`, up to `until`.
     fn changes(&self, prefix: &str, after: i64, until: i64) -> Vec<Recorded> {
         let all = locked(&self.0);
-        let changes =
-            all.iter().filter(|(at, key, _)| (after + 1..=until).contains(at) && key.starts_with(prefix.as_bytes()));
+        let changes = all
+            .iter()
+            .map(|(change, _)| change)
+            .filter(|(at, key, _)| (after + 1..=until).contains(at) && key.starts_with(prefix.as_bytes()));
         changes.cloned().collect()
     }
 }
@@ -70,6 +80,11 @@ impl Watched {
     pub fn new(name: &str, prefix: &str, history: &History) -> Self {
         let (name, prefix, state) = (name.to_owned(), prefix.to_owned(), State::new());
         Self { name, prefix, history: history.clone(), seen: 0, state }
+    }
+
+    /// The revision up to which it has reported everything; 0 before its first snapshot.
+    pub fn seen(&self) -> i64 {
+        self.seen
     }
 
     /// Checks what the watch reports.

@@ -15,6 +15,20 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn delete(&self, key: &str) {
+        self.commit(|store, _| store.delete(&PbDeleteRequest { key: key.into(), ..Default::default() }));
+    }
+
+    /// Replaces the value of a key, which keeps its lease. Does nothing if there is no such key.
+    pub(crate) fn overwrite(&self, key: &str, value: &str) {
+        let Some(lease) = self.store(|store| store.at(key.as_bytes(), store.revision()).map(|kv| kv.lease)) else {
+            return;
+        };
+        let put = PbPutRequest { key: key.into(), value: value.into(), lease, ..Default::default() };
+        // Refused only under a lease that does not exist.
+        self.commit(|store, _| drop(store.put(&put)));
+    }
+
     pub(crate) fn delete_all(&self) {
         self.commit(|store, _| store.delete(&PbDeleteRequest { key: vec![0], range_end: vec![0], prev_kv: false }));
     }

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::checks::history::{History, Watched};
 use crate::checks::remains;
+use crate::checks::staleness::{Staleness, UNNOTICED};
 use crate::world::World;
 use crate::{chance, faults, say};
 
@@ -48,6 +49,7 @@ async fn observe(world: World, client: String, name: String, history: History, e
     sleep(chance::millis(1..5000)).await;
     let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
     let mut watched = Watched::new(&name, PREFIX, &history);
+    let mut staleness = Staleness::new(&name, PREFIX, &history, UNNOTICED);
     loop {
         tokio::select! {
             biased;
@@ -56,6 +58,10 @@ async fn observe(world: World, client: String, name: String, history: History, e
                 Err(error) => say!("{name}: {error}"),
             },
             () = sleep_until(end) => break,
+            () = sleep(Duration::from_millis(250)) => {
+                staleness.check(&client.status().watches[0], watched.seen());
+                continue;
+            }
         }
         if chance::happens(0.1) {
             sleep(chance::millis(1..5000)).await;

@@ -1,0 +1,58 @@
+//! What a client says about the age of a watch is true within its stated delay.
+
+use std::time::Duration;
+
+use gocore_etcd_core::HoldingStatus;
+use tokio::time::Instant;
+
+use super::history::History;
+use crate::faults::was_suspended;
+use crate::world::broken;
+
+/// How long a watch may be `current` after etcd has fallen silent: `docs/monitoring.md`.
+pub const SILENCE: Duration = Duration::from_secs(6);
+
+/// What a client cannot notice: its member is cut off from the leader and has not ended the stream yet (6 s), applies changes
+/// late (0.5 s), or its messages take long (3 s).
+pub const UNNOTICED: Duration = Duration::from_millis(9500);
+
+/// How long a change is on its way while nothing is wrong.
+pub const ON_THE_WAY: Duration = Duration::from_millis(100);
+
+/// Compares the status of one watch with the changes that its consumer lacks.
+pub struct Staleness {
+    name: String,
+    prefix: String,
+    history: History,
+    /// For how long changes may be late without the client being able to know.
+    unnoticed: Duration,
+    /// Since when the watch is `current` although this revision is the last one that its consumer has.
+    wrong: Option<(i64, Instant)>,
+}
+
+impl Staleness {
+    /// For a watch of the keys below `prefix`.
+    pub fn new(name: &str, prefix: &str, history: &History, unnoticed: Duration) -> Self {
+        Self { name: name.to_owned(), prefix: prefix.to_owned(), history: history.clone(), unnoticed, wrong: None }
+    }
+
+    /// Call this often. The consumer has taken all updates, and has the state of the revision `seen`, or none if that is 0.
+    pub fn check(&mut self, status: &HoldingStatus, seen: i64) {
+        let (name, is_current) = (&self.name, status.state == "current");
+        let age = Duration::from_secs_f64(status.age_seconds.unwrap_or_default());
+        if is_current && (seen == 0 || !age.is_zero()) {
+            return broken(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
+        }
+        let missed = self.history.next_change(&self.prefix, seen).filter(|at| seen > 0 && !was_suspended(*at));
+        self.wrong = self.wrong.filter(|(revision, _)| is_current && missed.is_some() && *revision == seen);
+        let Some(missed) = missed.map(|at| at.elapsed()) else { return };
+        if is_current {
+            let (_, since) = *self.wrong.get_or_insert((seen, Instant::now()));
+            if since.elapsed() > SILENCE + self.unnoticed {
+                broken(format!("{name} has been current for {:.1?} without the change after {seen}", since.elapsed()));
+            }
+        } else if missed > age + self.unnoticed {
+            broken(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Views and watches of a service whose instances come, change and go, and whose keys an operator deletes or overwrites.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, Descriptor, DescriptorUpdate, Registration, ServiceEventKind};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use crate::checks::history::History;
+use crate::checks::remains;
+use crate::checks::staleness::{Staleness, UNNOTICED};
+use crate::network::Direction;
+use crate::world::{World, broken};
+use crate::{chance, faults, say};
+
+const NAME: &str = "billing";
+const PREFIX: &str = "/go-core/services/billing/";
+const TTL: Duration = Duration::from_secs(10);
+/// The longest fault, the longest pause between two attempts, and time to read and write everything.
+const SETTLED: Duration = Duration::from_secs(60);
+
+/// The address of each instance, by its id.
+type Addresses = BTreeMap<String, String>;
+
+pub(super) async fn run(world: World) {
+    let history = History::new(&world);
+    let clients = ["server", "caller0", "caller1"].map(str::to_owned);
+    let faulty = chance::millis(10_000..60_000);
+    let (calm, end) = (Instant::now() + faulty, Instant::now() + faulty + SETTLED);
+    let server = world.client("server").await;
+    let mut calling = JoinSet::new();
+    for name in &clients[1..] {
+        calling.spawn(world.process(name).run(call(world.clone(), name.clone(), history.clone(), end)));
+    }
+    let serving = world.process("server").run(serve(world.clone(), server.clone(), calm));
+    let compacting = async {
+        while Instant::now() < calm {
+            sleep(chance::millis(500..5000)).await;
+            world.cluster.compact().await;
+        }
+    };
+    let (registrations, (), ()) = tokio::join!(serving, compacting, faults::inject(&world, &clients, faulty));
+    let lists = calling.join_all().await;
+    let wanted = addresses(registrations.values().map(Registration::info));
+    let stored = stored(&history, i64::MAX);
+    if stored != wanted {
+        broken(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
+    }
+    if let Some(list) = lists.iter().flatten().find(|list| **list != stored) {
+        broken(format!("a caller ends with the instances {list:?}, but etcd has {stored:?}"));
+    }
+    drop(registrations);
+    take_over(&world, &server, &history).await;
+    server.close().await.expect("etcd is well");
+    remains::none(&world).await;
+}
+
+/// Returns the registrations that are left at `end`. An id is used once, so that each key has one registration.
+async fn serve(world: World, client: Client, end: Instant) -> BTreeMap<String, Registration> {
+    let mut registrations = BTreeMap::new();
+    for step in 0.. {
+        if Instant::now() >= end {
+            break;
+        }
+        sleep(chance::millis(50..3000)).await;
+        let address = format!("10.0.0.5:{step}");
+        let Some(id) = registrations.keys().nth(chance::number(0..registrations.len() + 2)).cloned() else {
+            let id = format!("i{step}");
+            match client.register(Descriptor::new(NAME, &id, address), TTL).await {
+                Ok(registration) => drop(registrations.insert(id, registration)),
+                Err(error) => say!("{id}: {error}"),
+            }
+            continue;
+        };
+        let key = format!("{PREFIX}{id}");
+        match chance::number(0..4) {
+            0 => {
+                say!("{id} ends");
+                registrations.remove(&id);
+            }
+            1 => {
+                say!("{id} moves to {address}");
+                // After an error, the registration keeps the new address and writes it later.
+                let moved =
+                    registrations[&id].update(DescriptorUpdate { address: Some(address), metadata: None }).await;
+                moved.unwrap_or_else(|error| say!("{id}: {error}"));
+            }
+            2 => {
+                say!("an operator deletes the key of {id}");
+                world.cluster.delete(&key);
+            }
+            _ => {
+                say!("an operator overwrites the value of {id}");
+                world.cluster.overwrite(&key, &format!(r#"{{"name":"{NAME}","id":"{id}","address":"by hand"}}"#));
+            }
+        }
+    }
+    registrations
+}
+
+/// Another process registers an id of the server, which updates its instance before it hears of that.
+async fn take_over(world: &World, server: &Client, history: &History) {
+    let instance = |address| Descriptor::new(NAME, "shared", address);
+    let successor = world.client("successor").await;
+    let first = server.register(instance("first"), TTL).await.expect("etcd is well");
+    for member in 0..world.cluster.members() {
+        world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), false);
+    }
+    let _second = successor.register(instance("second"), TTL).await.expect("etcd is well");
+    let moved = first.update(DescriptorUpdate { address: Some("moved".to_owned()), metadata: None }).await;
+    moved.unwrap_or_else(|error| say!("{error}"));
+    sleep(TTL).await;
+    let stored = stored(history, i64::MAX).remove("shared");
+    if stored.as_deref() != Some("second") {
+        broken(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
+    }
+    successor.close().await.expect("etcd is well");
+}
+
+/// Follows the service with a view and with a watch. Returns their lists at `end`.
+async fn call(world: World, name: String, history: History, end: Instant) -> [Addresses; 2] {
+    let client = world.client(&name).await;
+    let view = client.service_view(NAME).expect("the client is open");
+    let mut watch = client.watch_service(NAME).expect("the client is open");
+    let (mut staleness, mut watched) = (Staleness::new(&name, PREFIX, &history, UNNOTICED), Addresses::new());
+    let mut checked = 0;
+    while Instant::now() < end {
+        tokio::select! {
+            biased;
+            event = watch.next() => match event {
+                Ok(event) if event.kind == ServiceEventKind::Removed => drop(watched.remove(&event.info.id)),
+                Ok(event) => drop(watched.insert(event.info.id, event.info.address)),
+                Err(error) => say!("{name}: {error}"),
+            },
+            () = sleep(Duration::from_millis(250)) => staleness.check(&client.status().watches[0], view.revision()),
+        }
+        let revision = view.revision();
+        if std::mem::replace(&mut checked, revision) != revision {
+            let (shown, stored) = (addresses(view.instances()), stored(&history, revision));
+            if shown != stored {
+                broken(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
+            }
+        }
+    }
+    let lists = [addresses(view.instances()), watched];
+    client.close().await.ok();
+    lists
+}
+
+fn addresses(instances: impl IntoIterator<Item = Descriptor>) -> Addresses {
+    instances.into_iter().map(|instance| (instance.id, instance.address)).collect()
+}
+
+fn stored(history: &History, revision: i64) -> Addresses {
+    let address = |(key, value): (Vec<u8>, Vec<u8>)| {
+        let value = String::from_utf8_lossy(&value);
+        let address = value.split(r#""address":""#).nth(1).and_then(|rest| rest.split('"').next());
+        (String::from_utf8_lossy(&key[PREFIX.len()..]).into_owned(), address.unwrap_or_default().to_owned())
+    };
+    history.state(PREFIX, revision).into_iter().map(address).collect()
+}

@@ -1,0 +1,65 @@
+//! Ranges of several pages that change while they are read.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{ErrorKind, Range, WatchUpdate};
+use tokio::time::sleep;
+
+use crate::checks::history::{History, Watched};
+use crate::checks::remains;
+use crate::world::{World, broken};
+use crate::{chance, say};
+
+const PREFIX: &str = "/go-core/config/app/";
+
+/// A snapshot and a document each contain the keys of one revision, also if that is compacted between two pages.
+pub(super) async fn run(world: World) {
+    let history = History::new(&world);
+    let keys = chance::number(1001..1200);
+    for number in 0..keys {
+        world.cluster.change(PREFIX, number, false);
+    }
+    let client = world.client("reader").await;
+    let changing = async {
+        loop {
+            sleep(Duration::from_millis(1)).await;
+            // In the order of keys, the first page ends with one below 999.
+            for number in [0, 999, chance::number(0..keys)] {
+                world.cluster.change(PREFIX, number, chance::happens(0.2));
+            }
+            if chance::happens(0.05) {
+                world.cluster.compact().await;
+            }
+        }
+    };
+    let reading = async {
+        let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
+        let snapshot = watch.next().await.expect("etcd is well");
+        assert!(matches!(snapshot, WatchUpdate::Snapshot { .. }), "{snapshot:?}");
+        Watched::new("the watch", PREFIX, &history).update(snapshot);
+        drop(watch);
+        match client.config_source("app").expect("the client is open").load().await {
+            Ok(document) => {
+                let read = document.flat().into_iter().map(|(path, value)| {
+                    (
+                        format!("{PREFIX}{path}").into_bytes(),
+                        value.as_i64().unwrap_or_default().to_string().into_bytes(),
+                    )
+                });
+                if history.state(PREFIX, document.revision()) != read.collect() {
+                    broken(format!("a document was loaded that etcd never had, at {}", document.revision()));
+                }
+            }
+            Err(error) if error.kind() == ErrorKind::Compacted => say!("{error}"),
+            Err(error) => broken(format!("etcd is well, but a load fails: {error}")),
+        }
+    };
+    tokio::select! {
+        biased;
+        () = reading => {}
+        () = changing => {}
+    }
+    client.close().await.expect("etcd is well");
+    world.cluster.delete_all();
+    remains::nothing(&world);
+}
