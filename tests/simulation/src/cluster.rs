@@ -26,6 +26,8 @@ mod users;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long a member without a leader keeps the streams that ask for one.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(3);
+/// After so long, a member that is cut off knows that it has no leader.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Sees each change as soon as it is committed.
 pub(crate) type Observer = Box<dyn Fn(&PbEvent) + Send>;
@@ -110,6 +112,8 @@ struct MemberState {
     down_until: Option<Instant>,
     /// Until when the other members cannot reach it.
     isolated_until: Option<Instant>,
+    /// When it was last cut off from them.
+    isolated_since: Option<Instant>,
     /// How long it takes to apply what was committed.
     lag: Duration,
     tokens: Tokens,
@@ -301,6 +305,13 @@ impl Cluster {
                 () = sleep(STREAM_TIMEOUT) => {}
             }
         }
+    }
+
+    /// Whether `member` knows that it has no leader. It then refuses new streams that ask for one.
+    pub(crate) fn has_lost_leader(&self, member: usize) -> bool {
+        let since = locked(&self.0.members[member].state).isolated_since;
+        self.0.term.borrow().leader.is_none()
+            || self.isolated_until(member).is_some() && since.is_some_and(|since| since.elapsed() >= ELECTION_TIMEOUT)
     }
 
     fn is_without_leader(&self, member: usize) -> bool {

@@ -48,6 +48,9 @@ impl Cluster {
     }
 
     fn isolate_until(&self, member: usize, end: Instant) {
+        if self.isolated_until(member).is_none() {
+            locked(&self.0.members[member].state).isolated_since = Some(Instant::now());
+        }
         let until = &mut locked(&self.0.members[member].state).isolated_until;
         *until = (*until).max(Some(end));
         tokio::spawn(self.clone().elect_if_needed());

@@ -1,6 +1,7 @@
 //! A watch stream: many watches, each of which gets the changes of its range from its revision on.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Duration;
 
 use etcd_client::proto::{PbEvent, PbWatchRequest, PbWatchRequestUnion, PbWatchResponse};
@@ -27,6 +28,10 @@ struct Watch {
 }
 
 pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: Answers) -> Result<(), Gone> {
+    if member.cluster.has_lost_leader(member.member) {
+        return answers.finish(Err(refusal::NO_LEADER));
+    }
+    let mut without_leader = pin!(member.cluster.without_leader(member.member));
     let mut applied = member.cluster.applied(member.member);
     let mut watches: BTreeMap<i64, Watch> = BTreeMap::new();
     let ended = loop {
@@ -68,7 +73,7 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
         }
         let request = tokio::select! {
             biased;
-            () = member.cluster.without_leader(member.member) => break Err(refusal::NO_LEADER),
+            () = &mut without_leader => break Err(refusal::NO_LEADER),
             request = requests.next::<PbWatchRequest>() => request,
             _ = applied.changed() => continue,
             () = sleep_until(wake_at) => continue,
