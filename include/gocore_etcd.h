@@ -2474,7 +2474,8 @@ typedef void (*gocore_etcd_leases_list_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+ * PERMISSION_DENIED if the user may not
  * read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
@@ -2487,7 +2488,7 @@ gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -2543,7 +2544,8 @@ typedef void (*gocore_etcd_cluster_revision_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+ * PERMISSION_DENIED if etcd allows it
  * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
@@ -2557,7 +2559,7 @@ gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -2577,7 +2579,8 @@ gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
  * addresses; no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+ * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+ * PERMISSION_DENIED if etcd allows it
  * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
@@ -2590,7 +2593,7 @@ gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -2605,7 +2608,8 @@ gocore_etcd_status gocore_etcd_cluster_status_async(gocore_etcd_client *client,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not read below the
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+ * PERMISSION_DENIED if the user may not read below the
  * client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
@@ -2619,7 +2623,7 @@ gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -2650,7 +2654,7 @@ gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -2811,7 +2815,7 @@ gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+ * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -3108,7 +3112,7 @@ gocore_etcd_status gocore_etcd_contenders_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_contenders_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is passed to `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
  * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
  * never runs. Since 0.3.
@@ -3276,7 +3280,7 @@ gocore_etcd_status gocore_etcd_job_once(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_job_once.
  *
- * Ownership: the callback owns its run and error; `user_data` is passed to `user_free` after the callback, or before
+ * Ownership: the callback owns its run and error; `user_data` is given back by `user_free` after the callback, or before
  * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
  * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
  * runs. Since 0.3.
@@ -3330,7 +3334,7 @@ gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
  * The other parameters are those of gocore_etcd_run_finish.
  *
  * Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is passed to `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
  * error the callback never runs. Since 0.3.
  */
@@ -3392,7 +3396,7 @@ gocore_etcd_status gocore_etcd_jobs_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_jobs_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is passed to `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
  * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
  * never runs. Since 0.3.
@@ -5013,7 +5017,7 @@ gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_sourc
 /* As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_save_from. At the time limit the callback
+ * The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback
  * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is

@@ -72,7 +72,8 @@ fn compact(op: &'static str, client: &ClientShared, revision: i64, timeout_ms: i
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// PERMISSION_DENIED if etcd allows it
 /// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members(
@@ -97,7 +98,7 @@ pub extern "C" fn gocore_etcd_cluster_members(
 /// The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
@@ -125,7 +126,8 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
 /// addresses; no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if etcd allows it
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// PERMISSION_DENIED if etcd allows it
 /// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status(
@@ -149,7 +151,7 @@ pub extern "C" fn gocore_etcd_cluster_status(
 ///
 /// The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
@@ -172,7 +174,8 @@ pub extern "C" fn gocore_etcd_cluster_status_async(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not read below the
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// PERMISSION_DENIED if the user may not read below the
 /// client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision(
@@ -200,7 +203,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
 /// The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
@@ -249,7 +252,7 @@ pub extern "C" fn gocore_etcd_cluster_compact(
 /// The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]

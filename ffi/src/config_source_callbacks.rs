@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
 /// As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_save_from. At the time limit the callback
+/// The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback
 /// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
 /// Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is

@@ -153,7 +153,7 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
 ///
 /// The other parameters are those of gocore_etcd_job_once.
 ///
-/// Ownership: the callback owns its run and error; `user_data` is passed to `user_free` after the callback, or before
+/// Ownership: the callback owns its run and error; `user_data` is given back by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
 /// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
 /// runs. Since 0.3.
@@ -249,7 +249,7 @@ pub extern "C" fn gocore_etcd_run_finish(
 /// The other parameters are those of gocore_etcd_run_finish.
 ///
 /// Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is passed to `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
 /// error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]

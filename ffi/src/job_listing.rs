@@ -101,7 +101,7 @@ pub type gocore_etcd_jobs_callback = Option<
 ///
 /// The other parameters are those of gocore_etcd_jobs_list.
 ///
-/// Ownership: the callback owns its listing and error; `user_data` is passed to `user_free` after the callback, or
+/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
 /// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
 /// never runs. Since 0.3.

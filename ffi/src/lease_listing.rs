@@ -43,7 +43,8 @@ fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Requ
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: PERMISSION_DENIED if the user may not
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// PERMISSION_DENIED if the user may not
 /// read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list(
@@ -67,7 +68,7 @@ pub extern "C" fn gocore_etcd_leases_list(
 ///
 /// The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]

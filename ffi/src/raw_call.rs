@@ -91,7 +91,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
 /// The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is released by `user_free` after the callback, or
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]

@@ -121,12 +121,17 @@ impl Task {
                 }
             }
             let token = self.transport.token_version();
-            let error = match self.serve().await {
+            let mut heartbeat = Heartbeat::new(BootTime::now());
+            let error = match self.serve(&mut heartbeat).await {
                 Ok(()) => return,
                 Err(error) => error,
             };
             tracing::debug!(%error, watches = self.watches.len(), "watch stream ended");
             self.is_down = true;
+            // A probe may end a silent stream before its own heartbeat does.
+            if let Some(since) = heartbeat.silent_since(BootTime::now()) {
+                self.watches.values().for_each(|watch| watch.fell_silent(since));
+            }
             // Those that came while the stream was being opened are cut off too.
             while let Ok(command) = self.commands.try_recv() {
                 self.apply(command);
@@ -149,7 +154,7 @@ impl Task {
     }
 
     /// Serves one stream. Returns Ok only when all handles were dropped.
-    async fn serve(&mut self) -> Result<()> {
+    async fn serve(&mut self, heartbeat: &mut Heartbeat) -> Result<()> {
         let failed = |why| Error::new(ErrorKind::Unavailable, "watch").with_detail(why);
         let limit = Deadline::after(OPENING);
         let creations: VecDeque<i64> = self.watches.keys().copied().collect();
@@ -167,7 +172,7 @@ impl Task {
         let WatchStream { requests: sender, mut answers, placement } = opened?;
         self.misplaced = if placement.is_at_stream_endpoint() { 0 } else { self.misplaced.saturating_add(1) };
         let mut moved = pin!(placement.is_over(self.misplaced));
-        let mut heartbeat = Heartbeat::new(BootTime::now());
+        *heartbeat = Heartbeat::new(BootTime::now());
         heartbeat.creation_sent(first_start);
         let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.

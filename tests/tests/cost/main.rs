@@ -38,7 +38,8 @@ impl Bill {
     }
 }
 
-/// The lowest of three measurements, because noise only adds requests. For example, a slow answer causes a health probe.
+/// Of three measurements, the fewest requests and the median of the proposals. Noise only adds requests.
+/// For example, a slow answer causes a health probe.
 async fn least(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
     let mut bills = Vec::new();
     for _ in 0..3 {
@@ -46,7 +47,9 @@ async fn least(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
         what().await;
         bills.push(bill.close(server).await);
     }
-    bills.into_iter().min().expect("three")
+    // The server may count a proposal after it has answered, and so in the next measurement.
+    bills.sort_unstable_by_key(|(_, proposals)| *proposals);
+    (bills.iter().map(|(requests, _)| *requests).min().expect("three"), bills[1].1)
 }
 
 async fn warm(server: &Server) -> Client {

@@ -142,7 +142,8 @@ fn standard_library() -> Result<String, String> {
 }
 
 fn cargo(args: &[&str]) -> Result<String, String> {
-    output_of(&mut crate::cargo::cargo(args))
+    // With this setting of a developer, `cargo tree` would list the whole workspace.
+    output_of(crate::cargo::cargo(args).env_remove("CARGO_RESOLVER_FEATURE_UNIFICATION"))
 }
 
 #[cfg(test)]

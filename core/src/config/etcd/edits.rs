@@ -1,6 +1,6 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
 
-use super::leaves::{Leaf, Leaves, Stored, malformed, path_of};
+use super::leaves::{Leaves, Stored, malformed, may_be_nested, path_of};
 use super::plan;
 use super::{EtcdSource, Recorded, read};
 use crate::config::document::Document;
@@ -169,11 +169,6 @@ fn malformed_lines(stored: &Stored) -> String {
         Some(format!("# not valid YAML: {}: {}\n", printable(key), stored.leaves.get(key)?.text.escape_ascii()))
     };
     stored.malformed().filter_map(line).collect()
-}
-
-/// Only the name in its comment shows that a key with a slash is one of this configuration.
-pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
-    key.contains(&b'/') && leaf.name.is_none()
 }
 
 /// Whether `path` leads into the value at `outer`.

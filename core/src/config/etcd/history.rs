@@ -6,8 +6,7 @@
 use std::sync::Arc;
 
 use super::EtcdSource;
-use super::edits::may_be_nested;
-use super::leaves::{Leaves, Stored};
+use super::leaves::{Leaves, Stored, may_be_nested};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KvClient;

@@ -134,5 +134,10 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
     Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(error.to_string())
 }
 
+/// Only the name in its comment shows that a key with a slash is one of this configuration.
+pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
+    key.contains(&b'/') && leaf.name.is_none()
+}
+
 #[cfg(test)]
 mod tests;

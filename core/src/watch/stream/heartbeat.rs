@@ -72,6 +72,11 @@ impl Heartbeat {
         self.heard_at
     }
 
+    /// The last sign of life, if it is older than that of a healthy stream to etcd can be.
+    pub(super) fn silent_since(&self, now: BootTime) -> Option<BootTime> {
+        (now > self.heard_at.plus(INTERVAL)).then_some(self.heard_at)
+    }
+
     /// Only [`Heartbeat::tick`] changes this, so that an answer need not set a timer.
     pub(super) fn due(&self) -> BootTime {
         self.due
