@@ -206,7 +206,7 @@ def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, con
 def test_an_operation_without_references_is_cancelled(client, other, contenders, until):
     # As if a signal had interrupted the caller before it could store the operation.
     with other.lock("k", ttl=30):
-        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", 30 * 10**9)
+        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
         gocore_etcd._dispatch.process().queue.post(operation, 10**9)
         del operation
         until(lambda: len(contenders("k")) == 1)

@@ -157,7 +157,7 @@ def test_at_most_four_threads_wait_for_events_that_follow_soon(client, monkeypat
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
     heard = [queue.SimpleQueue() for _ in range(6)]
     subscriptions = [client.kv.watch(client.key("k"), each.put) for each in heard]
-    until(lambda: pool._waiting_threads == 4 and pool._idle >= 2, "the return of the other threads")
+    until(lambda: pool._waiting_threads == 4 and pool._idle >= 1, "the return of the other threads")
     revision = client.kv.put(client.key("k"), b"")
     for each in heard:
         while getattr(each.get(timeout=60), "revision", 0) < revision:

@@ -123,7 +123,7 @@ def test_a_forked_child_cannot_take_an_answer_of_the_parent(script):
         from gocore_etcd import Client, WrongContextError, _dispatch, _native
         warnings.simplefilter("ignore")
         client = Client(ENDPOINT, prefix=PREFIX)
-        operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9)
+        operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
         answer = _dispatch.begin("test").queue.wait(operation, 10 * 10**9)
         pid = os.fork()
         if pid == 0:

@@ -99,7 +99,10 @@ def begun(start):
 
 
 def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, contenders):
-    operation, waiter = begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL)), _call.LockWaiter()
+    operation, waiter = (
+        begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
+        _call.LockWaiter(),
+    )
     until(lambda: len(contenders("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")
@@ -124,7 +127,7 @@ def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(cl
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
 def test_a_lock_without_a_waiter_is_released(client, until, contenders, ends):
-    operation = begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL))
+    operation = begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
     until(lambda: len(contenders("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")

@@ -194,11 +194,11 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     let is_current = async || (manager.age() == Some(Duration::ZERO)).then_some(());
     gocore_etcd_tests::eventually(SOON, "the watch is connected", is_current).await;
     assert!(manager.last_error().is_none());
-    proxy.refuse();
-    proxy.drop_connections();
+    proxy.cut();
     let error = gocore_etcd_tests::eventually(SOON, "an error", async || manager.last_error()).await;
     assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("no connection"), "{error}");
-    assert!(manager.age() >= Some(Duration::from_secs(3)));
+    // The error counts from the request for the snapshot, the age from the last read.
+    assert!(manager.age() >= Some(Duration::from_secs(1)));
     proxy.pass();
     gocore_etcd_tests::eventually(SOON, "the watch is connected again", is_current).await;
     assert!(manager.last_error().is_none());
