@@ -83,7 +83,8 @@ impl Walk {
             // A `RangeRequest` of 7 bytes.
             ("const void *", "request") => r#""\n\5/walk""#.to_owned(),
             ("int64_t", "revision") => "1".to_owned(),
-            ("const char *", "json") => "\"{}\"".to_owned(),
+            // The manager of fixtures.h has this default.
+            ("const char *", "json") => r#""{\"misuse\": 1}""#.to_owned(),
             ("const char *", _) => "\"misuse/text\"".to_owned(),
             ("const char *const *", _) => {
                 return format!("const char *a_{name}[] = {{\"a\", \"b\"}}, *const *p_{name} = a_{name};");
