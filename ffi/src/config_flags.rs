@@ -52,6 +52,7 @@ impl AsRef<OsStr> for Argument<'_> {
 /// waits. Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the
 /// default. Since 0.3.
 #[unsafe(no_mangle)]
+#[expect(clippy::not_unsafe_ptr_arg_deref, reason = "only C calls it, under the conventions of the header")]
 pub extern "C" fn gocore_etcd_config_manager_parse_args(
     manager: *mut gocore_etcd_config_manager,
     argc: *mut c_int,

@@ -7,7 +7,9 @@ fn flags(options: &FlagOptions) -> Result<Vec<Flag>> {
     all(Document::from_json(json).expect("JSON").nested(), &[], options)
 }
 
-fn given(args: &[&'static str]) -> Result<(Vec<(String, Value)>, Vec<&'static str>)> {
+type Given = Vec<(String, Value)>;
+
+fn given(args: &[&'static str]) -> Result<(Given, Vec<&'static str>)> {
     let flags = flags(&FlagOptions::new())?;
     let (given, rest) = split(&flags, args.iter().copied())?;
     Ok((given.into_iter().map(|(flag, value)| (flag.path.join("."), value.value())).collect(), rest))
