@@ -164,3 +164,28 @@ def test_items_from_the_environment_are_not_stored_with_a_changed_list(manager, 
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
         settings.update(lambda newest: newest.hosts.append("x"))
     settings.update(lambda _: Listed(hosts=["x"]))
+
+
+@dataclasses.dataclass
+class Weight:
+    host: str
+    weight: int
+
+
+@dataclasses.dataclass
+class Weighted:
+    items: list[Weight]
+
+
+def test_unknown_fields_follow_their_items_when_all_items_change(manager, place):
+    place.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
+    settings = manager(Weighted([]))
+    settings.update(lambda _: Weighted([Weight(host, 2) for host in "bcz"]))
+    assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", None]
+
+
+def test_a_changed_item_from_the_environment_is_not_stored(manager, monkeypatch):
+    monkeypatch.setenv("APP_ITEMS", '[{"host": "hush", "weight": 1}]')
+    settings = manager(Weighted([]), environment=True)
+    with pytest.raises(InvalidArgumentError, match='the list "items"'):
+        settings.update(lambda _: Weighted([Weight("hush", 2)]))

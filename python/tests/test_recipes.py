@@ -255,9 +255,10 @@ def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
     source = source.replace("    schedule()", "    print('started', flush=True)\n    schedule()")
     etcd.stop()
     scheduler = start("scheduler.py", source, "scheduler.py")
-    assert "started\n" in scheduler.stdout
+    # Unbuffered, `print` writes the end of the line separately, and a log message may come in between.
+    assert any(line.startswith("started") for line in scheduler.stdout)
     etcd.start()
-    assert "the jobs of this minute\n" in scheduler.stdout
+    assert any(line.startswith("the jobs of this minute") for line in scheduler.stdout)
     etcd.stop()
     assert "Traceback" not in finish(scheduler)
     assert scheduler.returncode == 0

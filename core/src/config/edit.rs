@@ -79,8 +79,13 @@ impl Edit {
             let is_foreign =
                 value_at(&self.upper, path).is_some() || (stored.is_none() && value_at(unsaved, path).is_some());
             let (items, stored) = (value.as_ref().and_then(Value::as_list), stored.and_then(Value::as_list));
-            let is_copied = |item| items_before.contains(item) && !stored.unwrap_or_default().contains(item);
-            is_foreign && items.unwrap_or_default().iter().any(is_copied)
+            let (items, stored) = (items.unwrap_or_default(), stored.unwrap_or_default());
+            // A changed item may still have a secret of the item that it was.
+            let all_strings = |items: &[Value]| items.iter().flat_map(strings).collect::<BTreeSet<_>>();
+            let has_foreign_string =
+                || !(&all_strings(items) & &all_strings(items_before)).is_subset(&all_strings(stored));
+            let is_copied = |item| items_before.contains(item) && !stored.contains(item);
+            is_foreign && (items.iter().any(is_copied) || has_foreign_string())
         };
         let Some(path) = self.wishes.iter().find(copies).map(|wish| wish.change.path.join(".")) else { return Ok(()) };
         let why = "has items from an override, the environment, an overlay or a secret default, which are never stored";
@@ -100,8 +105,14 @@ impl Edit {
     }
 }
 
+/// The strings in an item that is a map, with their paths.
+fn strings(item: &Value) -> Vec<(String, String)> {
+    let leaves = item.as_map().map(flat).into_iter().flatten();
+    leaves.filter_map(|(path, value)| Some((path, value.as_str()?.to_owned()))).collect()
+}
+
 /// The items of a changed list, with the stored values that the program has no field for. It has read `stored` as `before`.
-/// An item keeps them if it is unchanged, or was changed in its place in a list of the same length.
+/// An item keeps them if it is unchanged, if its strings identify it, or if it is the only one that was changed in its place.
 fn with_unknown_fields(items: &[Value], before: &[Value], stored: &[Value]) -> Vec<Value> {
     let paths = |map: &Map| flat(map).into_keys().map(|path| fold(&path)).collect::<BTreeSet<_>>();
     let has_unknown = |pair: (&Value, &Value)| matches!(pair, (Value::Map(stored), Value::Map(read)) if !paths(stored).is_subset(&paths(read)));
@@ -114,12 +125,24 @@ fn with_unknown_fields(items: &[Value], before: &[Value], stored: &[Value]) -> V
         unused.take(&found)
     };
     let origins: Vec<_> = items.iter().enumerate().map(|(at, item)| take(at, item)).collect();
-    let merged =
-        |(at, (item, origin)): (usize, (&Value, Option<usize>))| match (origin, item, before.get(at), stored.get(at)) {
-            (Some(origin), ..) => stored[origin].clone(),
-            (None, Value::Map(new), Some(Value::Map(old)), Some(Value::Map(stored)))
-                if items.len() == before.len() && unused.contains(&at) =>
-            {
+    let is_alone = items.len() == before.len() && unused.len() == 1;
+    let candidates: Vec<_> = unused.iter().map(|at| (*at, strings(&before[*at]))).collect();
+    let changed_from = |at: usize, item: &Value| {
+        let own = strings(item);
+        let mut same = candidates.iter().filter(|(_, strings)| *strings == own).map(|(at, _)| *at);
+        let (first, second) = (same.next(), same.clone().next());
+        let is_in_place = items.len() == before.len() && (first == Some(at) || same.any(|other| other == at));
+        match is_in_place || (is_alone && unused.contains(&at)) {
+            true => Some(at),
+            false => first.filter(|_| second.is_none() && !own.is_empty()),
+        }
+    };
+    let merged = |(at, (item, origin)): (usize, (&Value, Option<usize>))| {
+        if let Some(origin) = origin {
+            return stored[origin].clone();
+        }
+        match (item, changed_from(at, item).map(|from| (&before[from], &stored[from]))) {
+            (Value::Map(new), Some((Value::Map(old), Value::Map(stored)))) => {
                 let mut merged = stored.clone();
                 for Wish { change: Change { path, value }, is_new, .. } in wishes(old, new) {
                     set(&mut merged, &locate(stored, &path, is_new).0, value.as_ref());
@@ -127,7 +150,8 @@ fn with_unknown_fields(items: &[Value], before: &[Value], stored: &[Value]) -> V
                 merged.into()
             }
             _ => item.clone(),
-        };
+        }
+    };
     items.iter().zip(origins).enumerate().map(merged).collect()
 }
 
