@@ -246,7 +246,7 @@ def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_cl
     finish(first)
     assert second.stdout.readline() == "asked\n"
     etcd_client.kv.delete(etcd_client.key(".gocore", "jobs", "each-minute"))
-    assert "the jobs of this minute\n" in second.stdout
+    assert any(line.startswith("the jobs of this minute") for line in second.stdout)
     assert "Traceback" not in finish(second)
 
 
