@@ -96,7 +96,7 @@ impl State {
 
     /// Begins another piece of work and returns the number of cuts so far. None if the limit is reached.
     fn begin(&mut self) -> Option<u32> {
-        let fits = self.in_flight < self.limit || mistake!("all-requests-at-once");
+        let fits = self.in_flight < self.limit;
         self.in_flight += u32::from(fits);
         fits.then_some(self.cuts)
     }

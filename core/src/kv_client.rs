@@ -97,9 +97,6 @@ impl KvClient {
 
     /// The deadline of a request that begins now.
     pub(crate) fn deadline(&self) -> Deadline {
-        if mistake!("request-without-a-deadline") {
-            return self.deadline;
-        }
         self.deadline.min(Deadline::after(self.request_timeout))
     }
 

@@ -71,9 +71,6 @@ impl Ttl {
     /// How much earlier than the server we consider the lease lost. This allows for differences between the clocks and
     /// for late timers.
     fn margin(self) -> Duration {
-        if mistake!("lease-without-margin") {
-            return Duration::ZERO;
-        }
         (self.duration() / 50).clamp(Duration::from_millis(50), Duration::from_millis(500))
     }
 }
@@ -180,7 +177,7 @@ impl Lease {
             if until == 0 {
                 return false;
             }
-            if BootTime::now().as_nanos() < until || mistake!("lease-held-until-a-timer-ends-it") {
+            if BootTime::now().as_nanos() < until {
                 return true;
             }
             if !self.0.purpose.ends_at_deadline() {
@@ -267,7 +264,6 @@ impl Lease {
     /// Records the answer to a renewal that was sent at `sent`. Returns false if the answer came too late. A lost lease
     /// stays lost.
     fn confirm(&self, ttl: Ttl, sent: BootTime, now: BootTime) -> bool {
-        let sent = if mistake!("lease-counted-from-the-answer") { now } else { sent };
         let until = sent.plus(ttl.duration()).minus(ttl.margin()).as_nanos();
         let held = self.0.held_until.fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
             let ended = self.0.purpose.ends_at_deadline() && old != u64::MAX && now.as_nanos() >= old;

@@ -56,9 +56,6 @@
 // The simulation replaces the socket.
 #![cfg_attr(simulation, allow(dead_code, unused_imports))]
 
-#[macro_use]
-mod mistake;
-
 // The bridge needs libc for foreign threads, forks and signals.
 #[cfg(feature = "bridge")]
 #[doc(hidden)]

@@ -157,7 +157,7 @@ impl Range {
             false => next.key = [last.key.as_slice(), &[0]].concat(),
         }
         // With a revision, the listing has the store's current one instead.
-        if next.revision == 0 && !mistake!("page-of-a-newer-revision") {
+        if next.revision == 0 {
             next.revision = page.revision;
         }
         Ok(Some(next))

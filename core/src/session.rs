@@ -167,9 +167,6 @@ impl Session {
     /// # Errors
     /// Those of a put. `NotFound` means that the lease is gone.
     pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
-        if mistake!("fence-not-raised") {
-            return Ok(());
-        }
         let kv_client = self.0.kv_client.clone().for_cleanup().until(deadline);
         let revision = put_record(&kv_client, &self.0.record, self.0.value.clone(), self.0.lease.id()).await?;
         self.saw_fence(revision);

@@ -1,8 +1,8 @@
-//! What the simulation in `tests/simulation` replaces and switches on. Compiled only with `--cfg simulation`.
+//! What the simulation in `tests/simulation` replaces. Compiled only with `--cfg simulation`.
 //!
 //! Everything here belongs to one thread, because each simulated world runs on one.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::fmt;
 use std::future::Future;
 use std::io;
@@ -30,7 +30,6 @@ pub type Dial = Arc<dyn Fn(&str) -> Dialling>;
 
 thread_local! {
     static DIAL: RefCell<Option<Dial>> = const { RefCell::new(None) };
-    static MISTAKE: Cell<&'static str> = const { Cell::new("") };
     /// The process whose code runs at this moment.
     static PROCESS: RefCell<Option<Process>> = const { RefCell::new(None) };
 }
@@ -133,13 +132,4 @@ pub fn set_dial(dial: Option<Dial>) {
 pub(crate) fn dial(address: &str) -> Dialling {
     let dial = DIAL.with_borrow(Clone::clone).expect("a client in the simulation runs in a simulated world");
     dial(address)
-}
-
-/// Makes the library behave wrongly on this thread, in the one place with this `mistake!`. Empty: correctly.
-pub fn set_mistake(name: &'static str) {
-    MISTAKE.set(name);
-}
-
-pub(crate) fn is_mistaken(name: &str) -> bool {
-    MISTAKE.get() == name
 }

@@ -123,9 +123,6 @@ impl Tasks {
         }
         self.0.closing.cancel();
         self.0.tracker.close();
-        if mistake!("closed-without-cleanup") {
-            self.0.terminated.cancel();
-        }
         let tasks = self.clone();
         // This task is not tracked, because it waits for the tracked ones.
         self.0.runtime.spawn(async move {

@@ -81,12 +81,11 @@ impl Mode {
         let limit = match self {
             Self::Exclusive => 1,
             Self::Shared => usize::MAX,
-            Self::Limited(limit) => limit as usize + usize::from(mistake!("one-permit-too-many")),
+            Self::Limited(limit) => limit as usize,
         };
         predecessors.truncate(limit);
         let is_exclusive = |kv: &KeyValue| !only_segment(queue.as_bytes(), &kv.key).is_some_and(is_marked);
         match predecessors.iter().position(is_exclusive) {
-            Some(_) if self == Self::Shared && mistake!("reader-ignores-a-writer") => Vec::new(),
             Some(writer) => vec![predecessors.swap_remove(writer)],
             None if predecessors.len() == limit => predecessors,
             None => Vec::new(),

@@ -114,7 +114,7 @@ impl Owner {
         let AcquireRequest { op, kind, key, .. } = request;
         let session = entry.session()?;
         let lease = session.lease().clone();
-        if !lease.is_held() && !mistake!("owner-without-a-lease") {
+        if !lease.is_held() {
             return Err(session.lost(op, key));
         }
         let contenders = entry.contenders.clone();
@@ -310,7 +310,7 @@ impl Drop for Owner {
 /// the beginning, when etcd needs up to 100 ms to bring the watch up to date.
 async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watches, key: String, revision: i64) {
     let gone = async {
-        tokio::time::sleep(if mistake!("own-key-not-watched") { Duration::MAX } else { WATCH_DELAY }).await;
+        tokio::time::sleep(WATCH_DELAY).await;
         watches.gone(key.as_bytes(), revision, Some(revision)).await;
     };
     tokio::select! {

@@ -60,10 +60,6 @@ impl QueueEntry {
     /// may be sent twice, and false may mean that the first copy has deleted the key.
     pub(super) async fn leave(&mut self, kv_client: &KvClient, kind: CallKind) -> Result<bool> {
         let Presence::At(revision) = self.presence else { return Ok(false) };
-        if mistake!("unlock-without-a-delete") {
-            self.presence = Presence::Absent;
-            return Ok(true);
-        }
         let result = kv_client.commit(delete_created_until(&self.key, revision), kind).await?;
         self.presence = Presence::Absent;
         Ok(matches!(result.results[..], [OpResult::Delete(1..)]))
@@ -82,12 +78,11 @@ impl QueueEntry {
 impl Drop for QueueEntry {
     fn drop(&mut self) {
         let Some((session, name)) = self.held.take() else { return };
-        if self.presence == Presence::Absent || mistake!("entry-not-withdrawn") {
+        if self.presence == Presence::Absent {
             return;
         }
         let kv_client = self.contenders.kv_client.clone().named("contender.withdraw").for_cleanup();
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone());
-        let name = (!mistake!("name-free-before-its-key-is-gone")).then_some(name);
         let withdrawal = self.contenders.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
         self.contenders.tasks.spawn_cleanup(async move {
             withdraw(&kv_client, &session, &key, presence).await;

@@ -108,11 +108,6 @@ impl Leases {
         let is_unknown =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);
         abandoned.may_exist = AtomicBool::new(is_unknown);
-        if mistake!("lease-of-another-adopted")
-            && granted.as_ref().is_err_and(|error| error.kind() == ErrorKind::AlreadyExists)
-        {
-            return Ok(Lease::new(id, ttl, sent, purpose));
-        }
         Ok(Lease::new(id, Ttl::granted(granted?.ttl), sent, purpose))
     }
 
@@ -165,7 +160,7 @@ impl Leases {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
         }
-        if lease.why_lost() != Some(UNKNOWN) && !mistake!("lease-not-revoked") {
+        if lease.why_lost() != Some(UNKNOWN) {
             self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }

@@ -251,7 +251,7 @@ impl Renewals {
 /// the TTL are due at the same time: a renewal on its own costs several times as much.
 fn due_after(sent: BootTime, ttl: Duration) -> BootTime {
     let step = (ttl / 32).as_nanos().max(1) as u64;
-    let due = sent.plus(jittered(if mistake!("lease-renewed-late") { ttl } else { ttl / 3 })).as_nanos();
+    let due = sent.plus(jittered(ttl / 3)).as_nanos();
     // The time cannot be rounded up only where the clock cannot be read. Then the lease counts as expired anyway.
     BootTime::from_nanos(due.checked_next_multiple_of(step).unwrap_or(due))
 }

@@ -172,9 +172,6 @@ impl Ownership {
 
     fn saw_key(&mut self, key: Option<KeyValue>) -> Found {
         let Some(kv) = key else {
-            if mistake!("deleted-instance-not-written-again") {
-                return Found::Ours(self.seen);
-            }
             self.basis = Basis::Absent;
             return Found::Outdated;
         };
@@ -184,7 +181,7 @@ impl Ownership {
         self.seen = kv.mod_revision;
         self.basis = Basis::At(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
-        let is_newest = kv.value == *self.value || mistake!("overwritten-instance-not-written-again");
+        let is_newest = kv.value == *self.value;
         if is_newest && self.leases.back() == Some(&kv.lease) { Found::Ours(kv.mod_revision) } else { Found::Outdated }
     }
 }

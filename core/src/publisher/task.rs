@@ -85,9 +85,6 @@ impl Task {
                 break why;
             }
             found = self.until_changed().await;
-            if mistake!("instance-not-registered-again") && found == Found::Outdated && !self.tasks.is_closing() {
-                self.shared.until(|status| status.is_ended.then_some(())).await;
-            }
         };
         Box::pin(self.remove(why)).await;
     }
@@ -253,7 +250,6 @@ impl Task {
         match self.ownership.basis() {
             Basis::Anything => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
             Basis::Absent => put.when(Compare::absent(key)).otherwise(Op::get(key)),
-            Basis::At(_) if mistake!("instance-taken-from-another") => put.otherwise(Op::get(key)),
             Basis::At(revision) => put.when(Compare::mod_revision(key, Cmp::Equal, revision)).otherwise(Op::get(key)),
         }
     }

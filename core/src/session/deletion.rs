@@ -26,8 +26,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// a backup. Has no effect on a later one, so a late copy of this transaction is harmless. If it compared only the
 /// lease, that copy could delete a later contender of the same name.
 pub(crate) fn delete_created_until(key: &str, revision: i64) -> Txn {
-    let until = if mistake!("any-incarnation-deleted") { i64::MAX } else { revision.saturating_add(1) };
-    let created = Compare::create_revision(key, Cmp::Less, until);
+    let created = Compare::create_revision(key, Cmp::Less, revision.saturating_add(1));
     Txn::new().when(created).then(Op::delete(key))
 }
 

@@ -27,7 +27,6 @@ impl Names {
         // The lowest free number, so that names are reused. With a single contender, the name is the same as in Go.
         let number =
             (0..).zip(taken.iter()).find(|(free, taken)| free != *taken).map_or(taken.len() as u32, |(free, _)| free);
-        let number = if mistake!("one-name-for-all-contenders") { 0 } else { number };
         taken.insert(number);
         Name { names: names.clone(), queue: queue.to_owned(), number, kept: false }
     }

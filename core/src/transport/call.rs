@@ -79,7 +79,7 @@ impl Transport {
                 }
                 continue;
             }
-            if !self.has_user() || renewals == MAX_RENEWALS || mistake!("given-up-for-an-old-token") {
+            if !self.has_user() || renewals == MAX_RENEWALS {
                 return Err(call.server_error(&status, policy.maybe_applied(0)));
             }
             let renewed = self.renew_token(call.op, seen, call.deadline).await;

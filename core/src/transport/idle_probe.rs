@@ -26,7 +26,7 @@ impl Transport {
             let endpoints = self.endpoints();
             let healthy: Vec<_> =
                 endpoints.iter().filter(|endpoint| endpoint.state() == HealthState::Healthy).collect();
-            let Some(first) = fastrand::choice(&healthy).filter(|_| !mistake!("idle-client-not-probed")) else {
+            let Some(first) = fastrand::choice(&healthy) else {
                 continue;
             };
             first.report(HealthSignal::Doubt);

@@ -89,7 +89,7 @@ impl OurCluster {
     /// Checks the cluster id of an answer.
     pub(super) fn check(&self, found: u64) -> Result<(), WrongCluster> {
         let ours = self.id.load(Ordering::Acquire);
-        match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER || mistake!("any-cluster-used") {
+        match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER {
             true => Ok(()),
             false => Err(WrongCluster::Other { found, ours }),
         }

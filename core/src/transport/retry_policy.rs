@@ -70,12 +70,7 @@ impl RetryPolicy {
         self.uncertain |= class.outcome == SendOutcome::Unknown;
         match class.action {
             RetryAction::None => RetryDecision::Stop,
-            _ if self.kind == CallKind::Write
-                && class.outcome == SendOutcome::Unknown
-                && !mistake!("write-sent-again") =>
-            {
-                RetryDecision::Stop
-            }
+            _ if self.kind == CallKind::Write && class.outcome == SendOutcome::Unknown => RetryDecision::Stop,
             RetryAction::NewToken => RetryDecision::NewToken,
             RetryAction::Again if self.in_flight > 0 => RetryDecision::Wait,
             RetryAction::Again => {
@@ -92,10 +87,7 @@ impl RetryPolicy {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         match self.kind {
             CallKind::Write if self.in_flight > 0 => RetryDecision::Wait,
-            _ if self.in_flight > 0 && self.kind.is_read() && mistake!("silent-read-left-alone") => RetryDecision::Wait,
-            CallKind::Repeatable if self.in_flight > 0 && !are_unresponsive && !mistake!("slow-write-repeated") => {
-                RetryDecision::Wait
-            }
+            CallKind::Repeatable if self.in_flight > 0 && !are_unresponsive => RetryDecision::Wait,
             _ if self.in_flight >= MAX_ATTEMPTS => RetryDecision::Wait,
             _ => RetryDecision::Start,
         }
@@ -110,7 +102,7 @@ impl RetryPolicy {
     /// Whether the request may have been applied if it is abandoned now, while `sent` of the attempts in flight have
     /// been sent.
     pub(super) fn maybe_applied(&self, sent: u32) -> bool {
-        !self.kind.is_read() && (self.uncertain || sent > 0) && !mistake!("doubt-not-reported")
+        !self.kind.is_read() && (self.uncertain || sent > 0)
     }
 }
 

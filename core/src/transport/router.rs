@@ -220,7 +220,7 @@ pub(super) fn never_sent(causes: &[(EndpointId, String)]) -> BoxError {
 /// Reports to the endpoint what an error that it answered with says about its health.
 fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
     // After any error: another cluster shows itself only by refusing our token.
-    if class.is_stream() && !mistake!("misdirected-connection-kept") {
+    if class.is_stream() {
         endpoint.replace_connection(class);
     }
     if error_class::is_leader_trouble(status.message()) || error_class::is_proxy_error(status) {

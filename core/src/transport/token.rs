@@ -174,8 +174,7 @@ impl Tokens {
     ) -> Result<()> {
         let renewed = granted.and_then(|granted| {
             let version = TokenVersion(self.current().version.0 + 1);
-            let header =
-                if mistake!("new-token-not-used") { self.current().header.clone() } else { header(op, granted)? };
+            let header = header(op, granted)?;
             self.current.store(Arc::new(Token { version, header }));
             Ok(())
         });

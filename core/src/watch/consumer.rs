@@ -186,7 +186,6 @@ impl Watch {
                     return Ok(Update::Connected(connected));
                 }
                 Taken::Gap => self.in_gap = true,
-                Taken::Overtaken(_) if mistake!("watch-silent-after-a-compaction") => std::future::pending().await,
                 Taken::Overtaken(why) => {
                     self.owed = Some(why);
                     self.seen = 0;

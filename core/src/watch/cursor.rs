@@ -111,7 +111,6 @@ impl Cursor {
     /// revision, before etcd 3.4.36 and 3.5.18.
     pub(super) fn start(&self) -> Option<i64> {
         let start = if self.has_begun { self.next.saturating_sub(1).max(1) } else { self.next };
-        let start = if mistake!("change-skipped-at-resume") && self.has_begun { start + 2 } else { start };
         self.now_after.is_none().then_some(start)
     }
 
@@ -145,12 +144,12 @@ impl Cursor {
             && let Some(known) = self.now_after.take()
         {
             self.next = message.revision.saturating_add(1);
-            let is_behind = message.revision > known && !mistake!("gap-before-a-watch-ignored");
+            let is_behind = message.revision > known;
             return if is_behind { Step::Gap } else { Step::Deliver(Vec::new()) };
         }
         let is_progress = !message.created && message.events.is_empty();
         let mut events = message.events;
-        events.retain(|change| change.revision() >= self.next || mistake!("change-told-again-at-resume"));
+        events.retain(|change| change.revision() >= self.next);
         events.sort_by_key(Change::revision);
         if let Some(last) = events.last() {
             self.next = last.revision().saturating_add(1);

@@ -120,7 +120,7 @@ impl State {
 
     fn disconnected(&mut self, since: BootTime) {
         self.mark_stale(since);
-        self.connected_at = self.connected_at.filter(|_| mistake!("current-while-disconnected"));
+        self.connected_at = None;
     }
 
     fn start_from_cache(&mut self, age: Duration, now: BootTime) {

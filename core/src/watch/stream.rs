@@ -234,7 +234,7 @@ impl Task {
                 () = overdue.passed() => self.check_unanswered(&mut requests, &mut ids).await?,
                 () = &mut tick => {
                     let now = BootTime::now();
-                    if self.watches.is_empty() || answers.is_receiving() || mistake!("silent-watch-stream-kept") {
+                    if self.watches.is_empty() || answers.is_receiving() {
                         heartbeat.heard(now);
                     }
                     match heartbeat.tick(ids.server(), now) {
@@ -248,8 +248,7 @@ impl Task {
                             heartbeat.heard(at);
                         }
                         Action::Unanswered(..) => {
-                            let since = if mistake!("silence-not-counted-in-the-age") { now } else { heartbeat.heard_at() };
-                            self.watches.values().for_each(|watch| watch.fell_silent(since));
+                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.heard_at()));
                             placement.suspect();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
                             return Err(failed("no sign of life"));

@@ -87,9 +87,6 @@ impl SavePlan {
         for (key, leaf) in known.leaves.iter().take(MAX_COMPARED) {
             txn = txn.when(Compare::mod_revision(full(key), Cmp::Equal, leaf.mod_revision));
         }
-        if mistake!("document-saved-over-a-newer-one") {
-            txn = Txn::new();
-        }
 
         let removed = known.leaves.keys().filter(|key| !leaves.contains_key(*key));
         let mut ops: Vec<Op> = match leaves.is_empty() {

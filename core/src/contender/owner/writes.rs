@@ -17,9 +17,7 @@ impl Owner {
     /// Otherwise the errors of a put.
     pub(crate) async fn put(&self, op: &'static str, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> Result<i64> {
         self.check_held(op)?;
-        let guarded =
-            if mistake!("write-of-an-owner-not-guarded") { Txn::new() } else { Txn::new().guarded_by(self.guard()) };
-        let txn = guarded.then(Op::put_under(key.clone(), value, options.lease));
+        let txn = Txn::new().guarded_by(self.guard()).then(Op::put_under(key.clone(), value, options.lease));
         let kv_client = self.contenders.kv_client.clone().named(op).within(options.timeout);
         let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await;
         let result = committed.map_err(|error| error.or_key(&key))?;
@@ -48,11 +46,9 @@ impl Owner {
         let lease = self.lease.id();
         loop {
             self.check_held(op)?;
-            let (cmp, seen_at) =
-                if mistake!("old-identity-comes-back") { (Cmp::Greater, 0) } else { (Cmp::Equal, *seen) };
             let txn = Txn::new()
                 .guarded_by(self.guard())
-                .when(Compare::mod_revision(self.contender.as_str(), cmp, seen_at))
+                .when(Compare::mod_revision(self.contender.as_str(), Cmp::Equal, *seen))
                 .then(Op::put_under(self.contender.as_str(), value, lease))
                 .otherwise(Op::get(self.contender.as_str()));
             // This transaction, and any earlier one whose answer was lost, can only be applied as long as nothing was

@@ -95,9 +95,8 @@ impl QueueEntry {
     fn entering(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
         // These reads must come before the put, otherwise they would return our own key.
         let reading = request.mode.reads(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
-        let (cmp, fence) = if mistake!("fence-not-checked") { (Cmp::Greater, 0) } else { (Cmp::Equal, fence) };
         reading
-            .when(Compare::mod_revision(session.record(), cmp, fence))
+            .when(Compare::mod_revision(session.record(), Cmp::Equal, fence))
             .when(Compare::absent(self.key.as_str()))
             .then(Op::put_under(self.key.as_str(), request.value, session.lease().id()))
             // With values, because etcd 3.7 omits the lease of keys that are read without values.

@@ -47,9 +47,6 @@ impl QueueEntry {
                         tokio::select! { biased; () = gone => {}, never = reporting => match never {} }
                     };
                     self.wait_for(Box::pin(gone), request).await?;
-                    if mistake!("turn-not-confirmed") {
-                        return Ok(());
-                    }
                     someone_left = true;
                     // At least one contender has left the queue. Whether others have is unknown.
                     place = place.map(|place: u64| place.saturating_sub(1).max(1));

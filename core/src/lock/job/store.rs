@@ -70,10 +70,9 @@ impl JobStore {
     ) -> Result<Written> {
         let value =
             serde_json::to_vec(record).map_err(|error| Error::new(ErrorKind::Internal, op).with_source(error))?;
-        let (cmp, with) = if mistake!("period-claimed-twice") { (Cmp::Greater, -1) } else { (Cmp::Equal, revision) };
         let txn = Txn::new()
             .guarded_by(owner.guard())
-            .when(Compare::mod_revision(self.key.as_str(), cmp, with))
+            .when(Compare::mod_revision(self.key.as_str(), Cmp::Equal, revision))
             .then(Op::put(self.key.as_str(), value.as_slice()))
             .otherwise(Op::get(self.key.as_str()));
         let kv_client = self.client.kv_client().clone().named(op);

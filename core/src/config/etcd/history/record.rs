@@ -228,9 +228,6 @@ impl EtcdSource {
     ) -> Result<Option<i64>> {
         let keys = &self.recorder.keys;
         let (mut conditions, mut ops) = (log.unchanged(keys), addition.operations(keys));
-        if mistake!("history-recorded-over-a-newer-one") {
-            conditions.clear();
-        }
         for copy in &addition.copies {
             for (index, part) in copy.bytes.chunks(PART_BYTES).enumerate() {
                 let key = keys.part(copy.version, &copy.digest, index);
