@@ -5,7 +5,7 @@ use std::process::{ExitCode, ExitStatus};
 
 use gocore_etcd_core::{Error, ErrorKind};
 
-use crate::output::shown;
+use crate::escape::escape;
 
 /// Wrong usage: an unknown command, or an invalid argument or variable.
 pub(crate) const USAGE: u8 = 64;
@@ -72,7 +72,7 @@ pub(crate) fn code_of(status: ExitStatus) -> u8 {
 pub(crate) fn say(line: &str) {
     use std::io::Write;
     // Nobody can be told that standard error is closed.
-    let _ = writeln!(std::io::stderr(), "gocore-etcd: {}", shown(line));
+    let _ = writeln!(std::io::stderr(), "gocore-etcd: {}", escape(line));
 }
 
 /// Prints the help, or what is wrong with the arguments, and returns the exit code.

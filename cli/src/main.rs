@@ -11,6 +11,7 @@ mod check;
 mod config;
 mod contenders;
 mod discover;
+mod escape;
 mod exclusive;
 mod failure;
 mod guardian;

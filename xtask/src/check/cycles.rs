@@ -13,6 +13,9 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use gocore_etcd_release::paths::workspace;
 
+/// The folders of the crates that are checked.
+const CRATES: &[&str] = &["core", "cli"];
+
 /// The names from the crate's root to a module or an item.
 type Names<'a> = Vec<&'a str>;
 
@@ -24,13 +27,17 @@ const MAX_EXPORTS: usize = 8;
 type Uses<'a> = BTreeMap<Names<'a>, BTreeMap<Names<'a>, String>>;
 
 /// # Errors
-/// Names the modules of a cycle in the core, and the lines that make it.
+/// Names the modules of a cycle, and the lines that make it.
 pub(super) fn check() -> Result<()> {
+    CRATES.iter().try_for_each(|name| check_crate(name))
+}
+
+fn check_crate(name: &str) -> Result<()> {
     let mut files = BTreeMap::new();
-    let sources = workspace().join("core/src");
+    let sources = workspace().join(name).join("src");
     read(&sources, &sources, &mut files).with_context(|| sources.display().to_string())?;
     match cycle(&files) {
-        Some(lines) => bail!("modules of core use each other in a cycle:\n{}", lines.join("\n")),
+        Some(lines) => bail!("modules in {name}/src use each other in a cycle:\n{}", lines.join("\n")),
         None => Ok(()),
     }
 }
@@ -82,7 +89,7 @@ fn uses(files: &BTreeMap<String, String>) -> Uses<'_> {
             if is_import && let Some(name) = path.last() {
                 imported.insert([&module[..], &[*name]].concat(), path.clone());
             }
-            found.push((module, path, format!("  core/src/{file}:{line}")));
+            found.push((module, path, format!("  {file}:{line}")));
         }
     }
     let mut uses = Uses::new();
@@ -100,7 +107,7 @@ fn uses(files: &BTreeMap<String, String>) -> Uses<'_> {
 /// The module of a file.
 fn module(file: &str) -> Names<'_> {
     let names = file.trim_end_matches(".rs").split('/');
-    names.filter(|name| !matches!(*name, "mod" | "lib")).collect()
+    names.filter(|name| !matches!(*name, "mod" | "lib" | "main")).collect()
 }
 
 /// The module that defines the item with this path, also if others export it.
