@@ -253,9 +253,9 @@ impl Cluster {
         self.members[i].server.restart().await;
     }
 
-    /// Starts a member again without its data, as a cluster of its own, see [`Server::come_back_alone`].
-    pub async fn come_back_alone(&mut self, i: usize) {
-        self.members[i].server.come_back_alone().await;
+    /// Starts a member again without its data, as a cluster of its own, see [`Server::restart_as_own_cluster`].
+    pub async fn restart_as_own_cluster(&mut self, i: usize) {
+        self.members[i].server.restart_as_own_cluster().await;
     }
 
     /// Restarts a member without waiting until it is healthy.

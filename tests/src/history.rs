@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::story::SOON;
+use crate::fixtures::SOON;
 use etcd_client::{EventType, WatchOptions};
 use tokio::time::timeout;
 

@@ -3,7 +3,7 @@
 //! A test sets up its situation in one line:
 //!
 //! ```no_run
-//! # async fn story() {
+//! # async fn example() {
 //! use gocore_etcd_tests::Cluster;
 //! let cluster = Cluster::start(3).await;
 //! let leader = cluster.leader().await;
@@ -26,7 +26,7 @@
 //! - [`go`]: builds the program for the Go package
 //! - [`c`]: compiles C and C++ programs with the headers and the built library
 //! - [`documents`]: the programs in the documents
-//! - [`story`]: helpers that many tests share; [`history`]: the actual history of an election in etcd
+//! - [`fixtures`]: helpers that many tests share; [`history`]: the actual history of an election in etcd
 //! - [`eventually`](mod@eventually), [`clock`], [`seed`], [`skip`], [`trace`]: small helpers
 //!
 //! The crate [`gocore_etcd_release`] builds the packages that the tests install.
@@ -45,6 +45,7 @@ pub mod conformance;
 pub mod debian;
 pub mod documents;
 pub mod eventually;
+pub mod fixtures;
 pub mod go;
 pub mod grpc_proxy;
 pub mod history;
@@ -57,7 +58,6 @@ mod runtime;
 pub mod seed;
 pub mod server;
 pub mod skip;
-pub mod story;
 pub mod tls;
 pub mod trace;
 
@@ -70,6 +70,10 @@ pub use metrics::Metrics;
 pub use process::Agent;
 pub use proxy::{Mode, Proxy};
 pub use server::{Auth, Server, ServerOptions, Token};
-pub use skip::{not_judged, not_run, not_to_be_had};
+pub use skip::{not_checked, not_run, skip_unsupported};
 pub use tls::Pki;
 pub use trace::Log;
+
+mod old_names;
+pub use fixtures as story;
+pub use old_names::*;

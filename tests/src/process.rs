@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::child::Tied;
 use crate::clock::boottime;
-use crate::story::SOON;
+use crate::fixtures::SOON;
 
 /// How many of an agent's last lines are printed when a test fails.
 const LAST_LINES: usize = 30;

@@ -39,13 +39,13 @@ pub fn is_left_to_ci(what: &str) -> bool {
 
 /// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the
 /// lease fixes. This is allowed in CI too.
-pub fn not_judged(what: &str, why: &str) {
+pub fn not_checked(what: &str, why: &str) {
     record(&format!("{what}: run, not judged: {why}"));
 }
 
 /// Reports that `what` was not run because it needs something that not every machine has, such as the permission to
 /// mount a file system. This is allowed in CI too.
-pub fn not_to_be_had(what: &str, why: &str) {
+pub fn skip_unsupported(what: &str, why: &str) {
     record(&format!("{what}: {why}"));
 }
 
@@ -67,3 +67,5 @@ fn record(line: &str) {
         panic!("{NOT_RUN}={}: {error}", path.to_string_lossy());
     }
 }
+
+pub use skip_unsupported as not_to_be_had;

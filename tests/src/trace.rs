@@ -31,11 +31,11 @@ pub struct Log {
 
 impl Log {
     /// Starts to capture. `filter` has the syntax of `RUST_LOG`.
-    pub fn begin(filter: &str) -> Log {
+    pub fn capture(filter: &str) -> Log {
         Log::with(filter, FmtSpan::NONE)
     }
 
-    /// Like [`Log::begin`], with a line for each span that begins.
+    /// Like [`Log::capture`], with a line for each span that begins.
     pub fn with_spans(filter: &str) -> Log {
         Log::with(filter, FmtSpan::NEW)
     }

@@ -124,7 +124,7 @@ async fn an_endpoint_whose_proxy_begins_to_answer_itself_is_left_after_one_strea
 
 #[tokio::test]
 async fn members_that_the_user_may_not_list_are_one_warning() {
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let lists = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&lists);
     let config = serve(move |method| {

@@ -29,7 +29,7 @@ impl Server {
     ///
     /// # Panics
     /// If the data cannot be restored.
-    pub fn put_back(&mut self, backup: Backup) {
+    pub fn restore(&mut self, backup: Backup) {
         self.empty();
         copy(&backup.0.path().join("data"), &self.data());
     }
@@ -39,7 +39,7 @@ impl Server {
     ///
     /// # Panics
     /// If the data cannot be deleted.
-    pub fn found_anew(&mut self) {
+    pub fn reset_as_new_cluster(&mut self) {
         self.empty();
         // The cluster id depends on this token.
         self.options.flags.push("--initial-cluster-token=anew".to_owned());

@@ -39,8 +39,8 @@ impl Server {
     ///
     /// # Panics
     /// If it does not become healthy.
-    pub async fn come_back_alone(&mut self) {
-        self.found_anew();
+    pub async fn restart_as_own_cluster(&mut self) {
+        self.reset_as_new_cluster();
         self.membership.initial_cluster = format!("{}=http://{}", self.membership.name, self.membership.peer_address);
         self.restart().await;
     }

@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Auth, Log, Server, ServerOptions, eventually};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::story::{SOON, as_user, client_of_user, connected};
+use crate::fixtures::{SOON, as_user, client_of_user, connected};
 
 const LIFE: Duration = Duration::from_secs(2);
 /// When a token has expired for certain.
@@ -57,7 +57,7 @@ async fn when_tokens_expire_nothing_fails_and_all_calls_of_a_client_need_one_new
 async fn neither_password_nor_token_is_ever_logged() {
     let server = Server::start(ServerOptions::new().auth(Auth::jwt(LIFE))).await;
     let auth = server.auth().expect("authentication is on");
-    let log = Log::begin("gocore_etcd_core=trace,etcd_client=trace");
+    let log = Log::capture("gocore_etcd_core=trace,etcd_client=trace");
     let client = client_of_user(&server).await;
     sleep(EXPIRED).await;
     client.kv().get(client.key(["data"])).await.expect("get");
@@ -75,7 +75,7 @@ async fn neither_password_nor_token_is_ever_logged() {
 async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_one() {
     const NEW: &str = "the new secret";
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
-    let (auth, log) = (server.auth().expect("authentication is on"), Log::begin("gocore_etcd_core=info"));
+    let (auth, log) = (server.auth().expect("authentication is on"), Log::capture("gocore_etcd_core=info"));
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, format!("{}\n", auth.password)).expect("written");
     let config = ClientConfig::new([server.endpoint()]).user_with_password_file(&auth.user, file.path());

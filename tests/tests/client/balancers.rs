@@ -8,7 +8,7 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
 use tokio::time::{sleep, timeout};
 
-use crate::story::{SOON, client, connected};
+use crate::fixtures::{SOON, client, connected};
 
 /// Longer than the default TTLs.
 const FAULT: Duration = Duration::from_secs(35);
@@ -133,7 +133,7 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
     cluster.leader().await;
     cluster.kill(one);
     assert_unharmed(&mut holders, cluster.server(leader), "killed").await;
-    cluster.come_back_alone(one).await;
+    cluster.restart_as_own_cluster(one).await;
     assert_unharmed(&mut holders, cluster.server(leader), "back as its own cluster").await;
 }
 

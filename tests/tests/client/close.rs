@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
-use crate::story::{SOON, client, client_of};
+use crate::fixtures::{SOON, client, client_of};
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -6,11 +6,11 @@ use gocore_etcd_core::{
     Change, Client, ClientConfig, Descriptor, ErrorKind, LossReason, Range, WatchOptions, WatchUpdate,
 };
 use gocore_etcd_tests::balancer::round_robin;
-use gocore_etcd_tests::story::keys;
+use gocore_etcd_tests::fixtures::keys;
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, as_user, client, client_of, connected, refused_as};
+use crate::fixtures::{SOON, as_user, client, client_of, connected, refused_as};
 
 /// No renewal is due during a test.
 const LONG_TTL: Duration = Duration::from_secs(600);
@@ -54,7 +54,7 @@ async fn the_majority_decides_although_the_stray_member_answers_first_and_etcd_h
     let (ours, stray) = tokio::join!(with_users(), with_users());
     let slow = [Proxy::start(ours.address()), Proxy::start(ours.address())];
     slow.iter().for_each(|proxy| proxy.delay(Duration::from_millis(5)));
-    let (log, id) = (Log::begin("gocore_etcd_core=warn"), cluster_id(&stray).await);
+    let (log, id) = (Log::capture("gocore_etcd_core=warn"), cluster_id(&stray).await);
     let before = stray.metrics().await;
     let endpoints = [stray.endpoint(), slow[0].endpoint(), slow[1].endpoint()];
     let auth = ours.auth().expect("users");
@@ -95,11 +95,11 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
 #[tokio::test]
 async fn a_replaced_cluster_is_followed_after_what_was_held_is_lost() {
     let mut server = Server::plain().await;
-    let (client, log) = (client_of(&server).await, Log::begin("gocore_etcd_core=warn"));
+    let (client, log) = (client_of(&server).await, Log::capture("gocore_etcd_core=warn"));
     let lock = client.lock("job", LONG_TTL).await.expect("lock");
     let lease = client.lease(LONG_TTL).await.expect("lease");
     let instance = client.register(Descriptor::new("api", "1", "10.0.0.1:1"), LONG_TTL).await.expect("register");
-    server.come_back_alone().await;
+    server.restart_as_own_cluster().await;
     eventually(SOON, "the new cluster is used", async || client.kv().get("/k").await.ok()).await;
     assert_eq!((lock.loss_reason(), lease.is_alive()), (Some(LossReason::Deleted), false));
     assert_eq!(log.lines(&["the cluster was replaced:", &cluster_id(&server).await]).len(), 1, "{}", log.text());

@@ -4,10 +4,10 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::story::{MAX_POLLS, SHORT_WAIT, keys, polled};
+use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, polled};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 
-use crate::story::{SOON, client, connected, refused, refused_as};
+use crate::fixtures::{SOON, client, connected, refused, refused_as};
 
 const TTL: Duration = Duration::from_secs(10);
 const DIAL: Duration = Duration::from_secs(1);
@@ -55,7 +55,7 @@ async fn who_is_not_known_is_unauthenticated_and_leaves_no_connection_and_no_pas
 #[tokio::test]
 async fn credentials_on_a_server_without_authentication_connect_with_a_warning_and_work() {
     let server = Server::plain().await;
-    let log = Log::begin("gocore_etcd_core=info");
+    let log = Log::capture("gocore_etcd_core=info");
     let client = connected(ClientConfig::new([server.endpoint()]).user("worker", "pa55")).await;
     assert_eq!(log.lines(&["WARN", "authentication is not enabled"]).len(), 1);
     assert_eq!(log.lines(&["INFO", "connected"]).len(), 1);

@@ -5,12 +5,12 @@ use std::time::Duration;
 use gocore_etcd_core::{
     Change, ClientConfig, Descriptor, Document, ErrorKind, KvWatch, Range, ServiceEventKind, WatchOptions, WatchUpdate,
 };
+use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::skip::is_omitted;
-use gocore_etcd_tests::story::client;
 use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::story::{SOON, as_user, client_of_user, connected};
+use crate::fixtures::{SOON, as_user, client_of_user, connected};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -185,7 +185,7 @@ async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_fe
     }
     let server = Server::plain().await;
     let proxy = GrpcProxy::start_with(&server, ["--grpc-keepalive-min-time=5m"]).await;
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let config = ClientConfig::new([proxy.endpoint()]).keep_alive(Duration::from_secs(5), Duration::from_secs(3));
     let ours = connected(config).await;
     let lock = ours.lock("k", Duration::from_secs(12)).await.expect("lock");

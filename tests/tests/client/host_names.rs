@@ -7,12 +7,12 @@ use std::{env, fs, thread};
 use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::balancer::round_robin;
 use gocore_etcd_tests::skip::is_omitted;
-use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually, not_to_be_had};
+use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually, skip_unsupported};
 use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
 
 use crate::balancers::{Holder, assert_unharmed};
-use crate::story::{SOON, connected};
+use crate::fixtures::{SOON, connected};
 
 /// In the process with its own /etc/hosts: the file that is mounted there.
 const HOSTS: &str = "GOCORE_ETCD_HOSTS";
@@ -30,7 +30,7 @@ fn has_own_hosts() -> bool {
         command
     };
     if !private().arg("true").output().is_ok_and(|output| output.status.success()) {
-        not_to_be_had(&test, "needs a mount namespace");
+        skip_unsupported(&test, "needs a mount namespace");
         return false;
     }
     let output = private().arg(env::current_exe().expect("this program")).args(["--exact", &test]).output();
@@ -121,7 +121,7 @@ async fn behind_one_name_one_bad_member_costs_no_lock_and_no_instance() {
     let (leader, bad) = (cluster.leader().await, cluster.follower().await);
     cluster.freeze(bad);
     assert_unharmed(&mut holders, cluster.server(leader), "frozen").await;
-    cluster.come_back_alone(bad).await;
+    cluster.restart_as_own_cluster(bad).await;
     assert_unharmed(&mut holders, cluster.server(leader), "back as its own cluster").await;
     for holder in holders.iter().cycle().take(60) {
         holder.client.kv().put("/k", "").await.expect("put");

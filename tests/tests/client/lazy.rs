@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions};
 
-use crate::story::{SOON, as_user, connected, refused_as};
+use crate::fixtures::{SOON, as_user, connected, refused_as};
 
 #[tokio::test]
 async fn a_lazy_client_is_there_before_etcd_and_works_once_etcd_is() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let proxy = Proxy::start(server.address());
     proxy.refuse();
-    let log = Log::begin("gocore_etcd_core=info");
+    let log = Log::capture("gocore_etcd_core=info");
     let limit = Duration::from_secs(3);
     let config = as_user([proxy.endpoint()], server.auth().expect("authentication is on"));
     let began = Instant::now();

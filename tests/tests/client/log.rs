@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, KvWatch, Op, Range, Txn, WatchUpdate};
 use gocore_etcd_tests::{Log, Proxy, Server};
 use tokio::time::timeout;
 
-use crate::story::{SOON, client, client_of};
+use crate::fixtures::{SOON, client, client_of};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The value of every key. It must never be logged.
@@ -41,7 +41,7 @@ async fn until_revision(watch: &mut KvWatch, wanted: i64) {
 async fn each_turn_of_events_is_logged_once_and_no_line_is_an_event_or_a_value() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let log = Log::begin("gocore_etcd_core=debug");
+    let log = Log::capture("gocore_etcd_core=debug");
     let ours = client([proxy.endpoint()]).await;
     assert_eq!(log.lines(&["INFO", "connected", "/go-core"]).len(), 1);
     let etcd = server.client().await;

@@ -3,13 +3,14 @@
 
 mod auth;
 mod balancers;
-mod big;
 mod close;
 mod cluster_ids;
 mod connect;
 mod dependency;
+mod fixtures;
 mod grpc_proxy;
 mod host_names;
+mod large_messages;
 mod lazy;
 mod log;
 mod monitoring;
@@ -17,7 +18,6 @@ mod outage;
 mod raw;
 mod readme;
 mod roles;
-mod story;
 mod sync;
 mod tls;
 mod tls_cluster;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Descriptor, ErrorKind, HoldingStatus, LossReason, WatchUpdate};
 use gocore_etcd_tests::{Log, Server, eventually};
 
-use crate::story::client_of;
+use crate::fixtures::client_of;
 
 const TTL: Duration = Duration::from_secs(4);
 

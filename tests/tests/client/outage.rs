@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Cluster, eventually};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use crate::story::{SOON, client, refused};
+use crate::fixtures::{SOON, client, refused};
 
 /// A read and a write begin at this interval, even if others are in flight.
 const PACE: Duration = Duration::from_millis(75);

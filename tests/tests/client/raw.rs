@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::{Auth, Cluster, Pki, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, as_user, client, connected};
+use crate::fixtures::{SOON, as_user, client, connected};
 
 /// Checks that the usual calls work.
 async fn works(client: &Client, key: &str) {

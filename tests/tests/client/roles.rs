@@ -8,7 +8,7 @@ use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually};
 
-use crate::story::{SOON, connected};
+use crate::fixtures::{SOON, connected};
 
 const PREFIX: &str = "/apps/billing";
 const TTL: Duration = Duration::from_secs(10);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ClientConfig;
 use gocore_etcd_tests::{Cluster, ClusterOptions, Log, Server, ServerOptions, eventually};
 
-use crate::story::{SOON, connected};
+use crate::fixtures::{SOON, connected};
 
 const INTERVAL: Duration = Duration::from_millis(300);
 
@@ -57,7 +57,7 @@ async fn an_advertised_address_where_another_cluster_answers_is_not_used() {
     let other = Server::plain().await;
     let elsewhere = format!("--advertise-client-urls={}", other.endpoint());
     let server = Server::start(ServerOptions::new().flag(elsewhere)).await;
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let client = connected(ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL))).await;
     let asked = async || (other.metrics().await.requests_of("MemberList") >= 3).then_some(());
     eventually(SOON, "it was asked for its cluster three times", asked).await;

@@ -8,7 +8,7 @@ use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
 use gocore_etcd_tests::tls::ELSEWHERE;
 use gocore_etcd_tests::{Agent, Log, Pki, Proxy, Server, ServerOptions};
 
-use crate::story::{SOON, connected, refused_as};
+use crate::fixtures::{SOON, connected, refused_as};
 
 /// Much longer than a refusal takes. The client must not retry, because a certificate does not become valid later.
 const DIAL: Duration = Duration::from_secs(20);
@@ -127,7 +127,7 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
     let through = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(SOON);
     let client = connected(through).await;
     // If the new certificate cannot be read, the old one stays in use.
-    let log = Log::begin("gocore_etcd_core=debug");
+    let log = Log::capture("gocore_etcd_core=debug");
     std::fs::write(&cert, "half a certif").expect("written");
     proxy.drop_connections();
     client.kv().get("/k").await.expect("with the certificate from before");

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, ClientConfig, Range, TlsConfig, WatchUpdate};
 use gocore_etcd_tests::{Cluster, ClusterOptions, Pki, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, connected};
+use crate::fixtures::{SOON, connected};
 
 /// Much shorter than the test waits.
 const TTL: Duration = Duration::from_secs(8);

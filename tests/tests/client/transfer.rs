@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Cluster, ClusterOptions};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::story::client;
+use crate::fixtures::client;
 
 /// The delay between members. It makes a transfer take long enough to affect writes.
 const UNDER_WAY: Duration = Duration::from_millis(10);

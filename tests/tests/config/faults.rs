@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{ErrorKind, EtcdSource};
-use gocore_etcd_tests::story::{SOON, client, client_of};
+use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
 use crate::story::{PREFIX, alone, json, leaves, stored};
@@ -85,7 +85,7 @@ async fn in_a_restored_cluster_a_save_replaces_also_what_has_come_back() {
     let watched = async || (server.metrics().await.watchers() == 1).then_some(());
     eventually(SOON, "the server knows the watch", watched).await;
     assert_eq!(source.load().await.expect("load").to_json(), r#"{"a":1}"#);
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
 
     // The source knows `a` as it is stored now, but not `b`, which the restore has brought back.

@@ -6,7 +6,7 @@ use futures_util::future::try_join_all;
 use gocore_etcd_core::config::{HistoryOptions, Map};
 use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
-use gocore_etcd_tests::story::{SOON, client, client_of, client_of_user};
+use gocore_etcd_tests::fixtures::{SOON, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
 use crate::story::{PREFIX, alone, fails, json, leaves, stored};

@@ -3,7 +3,7 @@
 use etcd_client::Permission;
 use gocore_etcd_core::config::{Document, Map, Value};
 use gocore_etcd_core::{Error, ErrorKind};
-use gocore_etcd_tests::story::{client_of, client_of_user};
+use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
 use crate::story::{PREFIX, alone, fails, json, leaves, stored};

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 
 use crate::story::{PREFIX, alone, fails, json, leaves, stored};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gocore_etcd_core::config::{Document, Map, Value};
 use gocore_etcd_core::{Client, Error, ErrorKind, EtcdSource, Range, Result};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 
 /// The prefix of the configuration `app`.
 pub(crate) const PREFIX: &str = "/go-core/config/app/";

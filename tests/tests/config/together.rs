@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use gocore_etcd_core::config::Document;
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
+use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 use gocore_etcd_tests::seed::{rng, rounds};
-use gocore_etcd_tests::story::{SOON, client, client_of};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};

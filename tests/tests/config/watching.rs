@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use etcd_client::{DeleteOptions, Txn, TxnOp};
 use gocore_etcd_core::config::Document;
 use gocore_etcd_core::{ConfigChange, ConfigWatch, ErrorKind};
-use gocore_etcd_tests::story::{SOON, client, client_of, looking_briefly};
+use gocore_etcd_tests::fixtures::{SOON, client, client_of, poll_repeatedly};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
@@ -102,7 +102,7 @@ async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that
     let (server, _client, source) = alone().await;
     let saver = GoSaver::of(&server).await;
     let mut watch = source.watch().expect("watch");
-    let mut look = async || looking_briefly(async || watch.next().await).await.expect("no error");
+    let mut look = async || poll_repeatedly(async || watch.next().await).await.expect("no error");
     let began = Instant::now();
     assert_eq!(look().await.document, None);
     assert!(began.elapsed() >= ABSENCE, "{:?}", began.elapsed());

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, EtcdSource, Range};
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 
 use crate::story::{SOON, Settings, Told, manager, settings};
@@ -135,7 +135,7 @@ async fn a_source_begins_with_its_last_document_and_follows_a_deletion() {
     assert_eq!(source(&client).load().await.expect("the last document"), document);
     let mut watch = source(&client).watch().expect("a watch");
     assert_eq!(watch.next().await.expect("the last document").document, Some(document));
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let [file] = files(cache.path()).try_into().expect("one file");
     fs::write(&file, &fs::read(&file).expect("read")[..30]).expect("written");
     assert!(source(&client).load().await.expect_err("damaged").is_retryable());

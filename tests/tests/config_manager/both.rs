@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Range};
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
 use crate::story::{Directory, Told, manager, settings};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt};
 use gocore_etcd_core::config::{Document, Manager, Source};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
 use crate::story::{SOON, Settings, Told, manager, settings};

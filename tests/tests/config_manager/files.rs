@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::config::{ConfigChange, FileSource, Source, SourceWatch};
 use gocore_etcd_core::{ErrorKind, Result};
-use gocore_etcd_tests::story::looking_briefly;
+use gocore_etcd_tests::fixtures::poll_repeatedly;
 use tempfile::TempDir;
 
 /// Less than the 10 s after which the file is checked without a notification.
@@ -155,7 +155,7 @@ async fn a_dropped_wait_loses_nothing() {
     let mut watched = watched_file();
     for port in 1..4 {
         write(&watched.path("etc/app.yaml"), port);
-        let document = looking_briefly(async || watched.watch.next().await).await.expect("a change").document;
+        let document = poll_repeatedly(async || watched.watch.next().await).await.expect("a change").document;
         assert_eq!(document.expect("a document").get("port").and_then(|port| port.as_i64()), Some(port));
     }
 }

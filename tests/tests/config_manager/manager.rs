@@ -201,7 +201,7 @@ async fn handlers_are_called_in_order_and_one_that_panics_or_writes_disturbs_no_
         runtime.spawn(async move { manager.write(settings("a", 3)).await });
     });
     let told = Told::by(&manager);
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     manager.write(settings("a", 2)).await.expect("write");
     for change in ["1 -> 2", "2 -> 3"] {
         assert!(told.next().await.contains("it panicked: a bug in the program"));

@@ -5,7 +5,7 @@ use std::env;
 use std::process::Command;
 
 use gocore_etcd_core::config::Document;
-use gocore_etcd_tests::{Log, not_to_be_had};
+use gocore_etcd_tests::{Log, skip_unsupported};
 
 use crate::story::{Directory, manager, settings};
 
@@ -41,7 +41,7 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
     let place = env::var(PLACE).expect("a directory");
     let without = manager(settings("a", 80)).path(&place);
     assert_eq!(without.read().await.expect("read").server.port, 1);
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let with = || manager(settings("a", 80)).path(&place).environment(true);
     let read = with().read().await.expect("read");
     assert_eq!((read.server.port, read.max_connections, read.host.as_str()), (8080, 7, "a"));
@@ -54,7 +54,7 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
 async fn defaults_that_cannot_be_saved_apply_all_the_same() {
     let works = Command::new("unshare").args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]).output();
     if env::var_os(PLACE).is_none() && !works.is_ok_and(|output| output.status.success()) {
-        return not_to_be_had("a configuration on a read-only mount", "this machine allows no mounts of one's own");
+        return skip_unsupported("a configuration on a read-only mount", "this machine allows no mounts of one's own");
     }
     let directory = Directory::empty();
     let mut command = Command::new("unshare");
@@ -63,7 +63,7 @@ async fn defaults_that_cannot_be_saved_apply_all_the_same() {
     if !here_or_there("defaults_that_cannot_be_saved_apply_all_the_same", &directory, &mut command) {
         return;
     }
-    let log = Log::begin("gocore_etcd_core=warn");
+    let log = Log::capture("gocore_etcd_core=warn");
     let manager = manager(settings("a", 80)).path(env::var(PLACE).expect("a directory"));
     assert_eq!(*manager.read().await.expect("read"), settings("a", 80));
     assert_eq!(log.lines(&["WARN", "the defaults could not be saved", "read only"]).len(), 1);

@@ -8,7 +8,7 @@ use gocore_etcd_core::config::Manager;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-pub(crate) use gocore_etcd_tests::story::SOON;
+pub(crate) use gocore_etcd_tests::fixtures::SOON;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Settings {

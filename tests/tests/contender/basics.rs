@@ -7,11 +7,11 @@ use gocore_etcd_core::lock::DEFAULT_LOCK_TTL;
 use gocore_etcd_core::{Error, ErrorKind, Op, PutOptions, Range, Txn};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::granted;
+use gocore_etcd_tests::fixtures::granted;
 use tokio::time::timeout;
 
+use crate::fixtures::{SOON, client_of};
 use crate::kinds::{KINDS, Kind, for_both};
-use crate::story::{SOON, client_of};
 
 const TTL: Duration = Duration::from_secs(10);
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::{dropped_at_every_await, polled};
+use gocore_etcd_tests::fixtures::{dropped_at_every_await, polled};
 
+use crate::fixtures::{SHORT_WAIT, client_of};
 use crate::kinds::for_both;
-use crate::story::{SHORT_WAIT, client_of};
 
 const TTL: Duration = Duration::from_secs(20);
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use gocore_etcd_core::{Error, ErrorKind, LossReason};
 use gocore_etcd_tests::Server;
 
+use crate::fixtures::client_of;
 use crate::kinds::{Owned, for_both, outcome};
-use crate::story::client_of;
 
 const TTL: Duration = Duration::from_secs(20);
 

@@ -7,8 +7,8 @@ use gocore_etcd_core::Client;
 use gocore_etcd_tests::{Cluster, eventually};
 use tokio::time::{Instant, sleep_until};
 
+use crate::fixtures::{SOON, client, still_owns};
 use crate::kinds::{KINDS, Kind, outcome};
-use crate::story::{SOON, client, still_owns};
 
 const TTL: Duration = Duration::from_secs(10);
 

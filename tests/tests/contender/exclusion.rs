@@ -6,8 +6,8 @@ use gocore_etcd_core::{Order, Range};
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
+use crate::fixtures::{SHORT_WAIT, client_of};
 use crate::kinds::{for_both, outcome};
-use crate::story::{SHORT_WAIT, client_of};
 
 const TTL: Duration = Duration::from_secs(20);
 

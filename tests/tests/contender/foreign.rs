@@ -7,8 +7,8 @@ use etcd_client::{Txn, TxnOp};
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
+use crate::fixtures::{SOON, client_of, lease_of, put};
 use crate::kinds::{for_both, outcome};
-use crate::story::{SOON, client_of, lease_of, put};
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -7,8 +7,8 @@ use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use crate::fixtures::{SOON, client, client_of};
 use crate::kinds::Kind;
-use crate::story::{SOON, client, client_of};
 
 const RECORD: &str = "/go-core/.gocore/jobs/job";
 
@@ -73,7 +73,7 @@ async fn a_period_is_due_at_its_start_and_its_run_is_listed() {
 #[tokio::test]
 async fn while_its_lock_is_held_a_period_stays_unclaimed_with_a_warning() {
     let server = Server::plain().await;
-    let log = Log::begin("gocore_etcd_core::lock::job=warn");
+    let log = Log::capture("gocore_etcd_core::lock::job=warn");
     let (first, second) = (client_of(&server).await, client_of(&server).await);
     let run = once(&first, due(1)).await.expect("the first");
     assert!(once(&second, due(1).retry(true)).await.is_none());
@@ -153,7 +153,7 @@ async fn a_claim_and_a_result_whose_answers_are_lost_are_recognized() {
 #[tokio::test]
 async fn a_finish_that_times_out_releases_the_lock_and_warns_of_the_result() {
     let server = Server::plain().await;
-    let log = Log::begin("gocore_etcd_core::lock::job=warn");
+    let log = Log::capture("gocore_etcd_core::lock::job=warn");
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     let run = once(&ours, due(1)).await.expect("the first");

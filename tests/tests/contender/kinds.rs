@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use gocore_etcd_core::{Client, Guard, Leadership, Lock, LossReason, PutOptions, Result};
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::{SOON, keys};
+use gocore_etcd_tests::fixtures::{SOON, keys};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 

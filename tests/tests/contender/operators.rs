@@ -12,8 +12,8 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
+use crate::fixtures::{SOON, client, client_of, lease_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, for_both, outcome};
-use crate::story::{SOON, client, client_of, lease_of, until_watched};
 
 /// Much longer than every limit here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);

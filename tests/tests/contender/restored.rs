@@ -7,8 +7,8 @@ use gocore_etcd_core::{Client, ErrorKind};
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
+use crate::fixtures::{SOON, client_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, outcome};
-use crate::story::{SOON, client_of, until_watched};
 
 /// Much longer than every limit here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);
@@ -55,7 +55,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     // The records of both sessions, four keys of each kind, and the predecessors of the waiters.
     until_watched(&server, 2 + 2 * 4 + 2).await;
 
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
     // The restored cluster contains the keys that were released, under a lease that is still renewed.
     for owned in lost.drain(..) {

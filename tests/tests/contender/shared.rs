@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ContenderKind, ErrorKind, Lock, LockOptions, LossReason, Range, Result};
-use gocore_etcd_tests::story::client_of_user;
+use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
+use crate::fixtures::{SHORT_WAIT, SOON, client, client_of, put};
 use crate::kinds::Kind;
-use crate::story::{SHORT_WAIT, SOON, client, client_of, put};
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, Op, Range, Result, Txn};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use tokio::task::JoinSet;
 
 use crate::least;

@@ -12,7 +12,7 @@ mod shared;
 use std::time::Duration;
 
 use gocore_etcd_core::{CandidacyState, Client};
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Metrics, Server, eventually};
 
 const TTL: Duration = Duration::from_secs(30);

@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use gocore_etcd_core::{LockOptions, OnceOptions};
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 use gocore_etcd_tests::{Server, eventually};
 
 use crate::{Bill, TTL, least, warm};

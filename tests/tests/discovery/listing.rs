@@ -3,7 +3,7 @@
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::Server;
 
-use crate::story::{client_of, delete, ids, instance, put, put_raw};
+use crate::fixtures::{client_of, delete, ids, instance, put, put_raw};
 
 #[tokio::test]
 async fn a_service_has_its_instances_by_id_and_those_of_a_longer_name_are_not_among_them() {

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, Descriptor, ErrorKind, PickOptions, ServiceView, 
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, client, client_of, delete, instance, put};
+use crate::fixtures::{SOON, client, client_of, delete, instance, put};
 
 /// A view of `a` that has at least `instances` instances.
 async fn view_of(client: &Client, instances: usize) -> ServiceView {

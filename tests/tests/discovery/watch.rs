@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use etcd_client::Permission;
 use gocore_etcd_core::{ErrorKind, ServiceEvent, ServiceEventKind};
-use gocore_etcd_tests::story::client_of_user;
+use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{Churn, Known, SOON, client, client_of, delete, instance, next, put, put_raw};
+use crate::fixtures::{Churn, Known, SOON, client, client_of, delete, instance, next, put, put_raw};
 
 #[tokio::test]
 async fn a_watch_tells_the_instances_that_are_there_then_each_change_and_nothing_of_longer_names() {

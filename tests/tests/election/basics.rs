@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::Server;
 
-use crate::story::{TTL, campaigning, client_of, outcome, seen_pair, until_candidates};
+use crate::fixtures::{TTL, campaigning, client_of, outcome, seen_pair, until_candidates};
 
 #[tokio::test]
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {

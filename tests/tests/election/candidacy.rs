@@ -5,11 +5,11 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use gocore_etcd_core::{CandidacyState, Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::story::{SHORT_WAIT, polled};
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, TTL, candidates, client_of, put, state, until_candidates, until_leading};
+use crate::fixtures::{SOON, TTL, candidates, client_of, put, state, until_candidates, until_leading};
 
 const WAITING: CandidacyState = CandidacyState::Waiting { place: None };
 

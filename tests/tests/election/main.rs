@@ -3,9 +3,9 @@
 
 mod basics;
 mod candidacy;
+mod fixtures;
 mod observers;
+mod permissions;
 mod proclamations;
 mod restored;
-mod rights;
 mod run;
-mod story;

@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
 use gocore_etcd_tests::history::History;
-use gocore_etcd_tests::story::{SHORT_WAIT, polled};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, TTL, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates};
+use crate::fixtures::{SOON, TTL, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates};
 
 #[tokio::test]
 async fn an_observer_sees_nobody_before_any_candidate_ever_was_then_each_leader_and_nobody_after_the_last() {

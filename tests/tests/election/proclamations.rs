@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::story::{SHORT_WAIT, polled};
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::sleep;
 
-use crate::story::{SOON, TTL, candidates, client_of, put, seen_pair};
+use crate::fixtures::{SOON, TTL, candidates, client_of, put, seen_pair};
 
 #[tokio::test]
 async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_lease() {

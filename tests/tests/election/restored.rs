@@ -4,7 +4,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, TTL, client_of, seen, seen_pair};
+use crate::fixtures::{SOON, TTL, client_of, seen, seen_pair};
 
 #[tokio::test]
 async fn an_observer_of_a_restored_cluster_begins_anew_and_sees_who_leads_there() {
@@ -25,7 +25,7 @@ async fn an_observer_of_a_restored_cluster_begins_anew_and_sees_who_leads_there(
     let watched = async || (server.metrics().await.watchers() >= 3).then_some(());
     eventually(SOON, "its own key is watched", watched).await;
 
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
     // The restored cluster contains the first leadership, which was resigned after the backup.
     assert_eq!(seen_pair(&mut observation).await, led);

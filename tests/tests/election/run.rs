@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::story::{SOON, TTL, campaigning, candidates, client_of, outcome, until_candidates};
+use crate::fixtures::{SOON, TTL, campaigning, candidates, client_of, outcome, until_candidates};
 
 /// Counts running work until it is dropped.
 struct Running(Arc<AtomicU32>);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::binary::Version;
-use gocore_etcd_tests::story::as_user;
+use gocore_etcd_tests::fixtures::as_user;
 use gocore_etcd_tests::{Auth, Etcd, Server, ServerOptions, conformance, skip};
 
 #[tokio::test]
@@ -22,7 +22,7 @@ async fn older_etcds_answer_as_the_model() {
     for line in ["3.4", "3.5", "3.6"] {
         match Etcd::of_line(line) {
             Ok(etcd) => conforms(etcd).await,
-            Err(why) => skip::not_to_be_had(&format!("{what}, {line}"), &why),
+            Err(why) => skip::skip_unsupported(&format!("{what}, {line}"), &why),
         }
     }
 }

@@ -46,10 +46,10 @@ async fn a_backup_that_is_put_back_is_the_store_of_then_and_one_founded_anew_is_
     let backup = server.back_up();
     server.restart().await;
     assert_eq!(put("later").await, (then.0, then.1 + 1));
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
     assert_eq!(put("k").await, (then.0, then.1 + 1), "as if nothing had been put");
-    server.found_anew();
+    server.reset_as_new_cluster();
     server.restart().await;
     let (cluster, revision) = put("k").await;
     assert!(cluster != then.0 && revision == 2);

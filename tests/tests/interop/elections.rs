@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use gocore_etcd_tests::{Agent, clock, story};
+use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
 use crate::fleet::{self, CALM, EXPIRED, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
@@ -55,7 +55,7 @@ async fn in_turn(pair: Pair) {
     for (agent, identity) in agents.iter_mut().zip(identities) {
         let leading = agent.expect("leading", SOON).await;
         assert_eq!(leading.body["identity"], identity);
-        assert!(story::at(&leading) > resigned, "it led before the one before had resigned");
+        assert!(fixtures::at(&leading) > resigned, "it led before the one before had resigned");
         assert_eq!(observed(&mut observer).await, identity);
         assert_eq!((leader(agent).await, leader(&mut observer).await), (json!(identity), json!(identity)));
         resigned = clock::boottime();
@@ -73,7 +73,7 @@ async fn leader_killed(pair: Pair) {
     pair.until_keys("elections/k", 2).await;
     let killed = clock::boottime();
     first.kill();
-    assert!(story::at(&second.expect("leading", EXPIRED).await) > killed);
+    assert!(fixtures::at(&second.expect("leading", EXPIRED).await) > killed);
     assert_eq!(leader(&mut second).await, "second");
 }
 
@@ -90,7 +90,7 @@ async fn key_deleted(pair: Pair) {
     pair.until_keys("elections/k", 2).await;
 
     let etcd = pair.server.client().await;
-    let oldest = story::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);
+    let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);
     etcd.kv_client().delete(oldest, None).await.expect("a deletion");
     second.expect("leading", SOON).await;
     assert_eq!((observed(&mut first).await, leader(&mut first).await), (json!("second"), json!("second")));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use etcd_client::WatchOptions;
 use futures_util::FutureExt;
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::{Agent, Proxy, clock, not_judged, story};
+use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -45,7 +45,7 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
 
 /// Waits until the program has the lock, which another has given back before, and unlocks it. Returns when that began.
 async fn acquired_and_given_back(agent: &mut Agent, given_back: Duration) -> Duration {
-    let acquired = story::at(&agent.expect("acquired", SOON).await);
+    let acquired = fixtures::at(&agent.expect("acquired", SOON).await);
     assert!(acquired > given_back, "acquired before the one before had given it back");
     let given_back = clock::boottime();
     unlock(agent).await;
@@ -140,7 +140,7 @@ async fn holder_killed(pair: Pair) {
     let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT).await;
     let killed = clock::boottime();
     holder.kill();
-    let acquired = story::at(&waiter.expect("acquired", EXPIRED).await);
+    let acquired = fixtures::at(&waiter.expect("acquired", EXPIRED).await);
     assert!(acquired > killed);
 }
 
@@ -151,11 +151,11 @@ async fn holder_cut_off(pair: Pair) {
     let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT).await;
     let cut_off = clock::boottime();
     proxy.black_hole();
-    let acquired = story::at(&waiter.expect("acquired", EXPIRED).await);
+    let acquired = fixtures::at(&waiter.expect("acquired", EXPIRED).await);
     assert!(acquired > cut_off, "acquired while the holder was well");
-    let lost = story::at(&holder.expect("lost", EXPIRED).await);
+    let lost = fixtures::at(&holder.expect("lost", EXPIRED).await);
     if lost > acquired && !pair.server.etcd().has_lease_fixes() {
-        return not_judged("a holder that is cut off", "this etcd lacks the lease fixes");
+        return not_checked("a holder that is cut off", "this etcd lacks the lease fixes");
     }
     assert!(lost <= acquired || is_go(pair.first), "lost {:?} after another program had acquired it", lost - acquired);
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use gocore_etcd_tests::{Agent, clock, story};
+use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
 use crate::fleet::{self, CALM, EXPIRED, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
@@ -74,7 +74,7 @@ async fn expiry(pair: Pair) {
         seen = second.expect("service", EXPIRED).await;
     }
     assert_eq!((&seen.body["type"], &seen.body["id"]), (&json!("removed"), &json!("one")));
-    assert!(story::at(&seen) > killed);
+    assert!(fixtures::at(&seen) > killed);
     assert_eq!(discover(&mut second).await, "");
 }
 

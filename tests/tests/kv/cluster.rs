@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Permission};
 use gocore_etcd_core::{ErrorKind, Range};
-use gocore_etcd_tests::story::{client, client_of_user};
+use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
 
-use crate::story::{SOON, alone, client_of, fails};
+use crate::fixtures::{SOON, alone, client_of, fails};
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 

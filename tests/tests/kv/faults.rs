@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use gocore_etcd_core::{Cmp, Compare, Error, ErrorKind, Op, Range, Result, Txn};
-use gocore_etcd_tests::story::client;
+use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{SOON, alone, client_of, names};
+use crate::fixtures::{SOON, alone, client_of, names};
 
 const LIMIT: Duration = Duration::from_secs(1);
 /// How much later than its deadline a call may end on a busy machine.

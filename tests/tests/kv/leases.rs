@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, LossReason};
-use gocore_etcd_tests::story::{SOON, client_of};
+use gocore_etcd_tests::fixtures::{SOON, client_of};
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::eventually;
 
-use crate::story::{SOON, alone, client_of, fails};
+use crate::fixtures::{SOON, alone, client_of, fails};
 
 const TTL: Duration = Duration::from_secs(60);
 

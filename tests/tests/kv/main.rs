@@ -1,7 +1,10 @@
 //! The promises of keys and values, tested with a real etcd. Each file contains one group of promises.
 
+mod batching;
 mod cluster;
 mod faults;
+mod fixtures;
+mod invalid_arguments;
 mod keys;
 mod leases;
 mod leases_by_id;
@@ -9,7 +12,4 @@ mod own_layout;
 mod pages;
 mod previous;
 mod ranges;
-mod refused;
-mod story;
-mod together;
 mod txns;

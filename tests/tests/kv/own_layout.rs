@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationState};
-use gocore_etcd_tests::story::{client, client_of_user};
+use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::story::{SOON, alone, client_of, fails, names, with_keys};
+use crate::fixtures::{SOON, alone, client_of, fails, names, with_keys};
 
 const LONG: Duration = Duration::from_secs(60);
 

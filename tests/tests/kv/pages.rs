@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
-use crate::story::{alone, fails, names, with_keys};
+use crate::fixtures::{alone, fails, names, with_keys};
 
 /// Reads all pages and returns them. After each one, writes a key between the others.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {

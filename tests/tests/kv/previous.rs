@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::story::{SOON, alone, fails, names, with_keys};
+use crate::fixtures::{SOON, alone, fails, names, with_keys};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Order, Range};
 
-use crate::story::{alone, fails, names, with_keys};
+use crate::fixtures::{alone, fails, names, with_keys};
 
 #[tokio::test]
 async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {

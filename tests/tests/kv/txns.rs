@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Kv, Op, OpResult, Range, Txn};
 
-use crate::story::{alone, client_of, fails, with_keys};
+use crate::fixtures::{alone, client_of, fails, with_keys};
 
 /// Whether a condition holds, according to etcd.
 async fn holds(kv: &Kv, compare: Compare) -> bool {
@@ -45,7 +45,7 @@ async fn an_inner_transaction_is_judged_by_itself_and_does_not_stop_the_outer_on
     assert!(done.succeeded && !inner.succeeded);
     assert_eq!(inner.results, [OpResult::Put]);
     let all = kv.list(Range::prefix("/")).await.expect("list");
-    assert_eq!(crate::story::names(&all), ["/b", "/outer"]);
+    assert_eq!(crate::fixtures::names(&all), ["/b", "/outer"]);
     assert!(all.kvs.iter().all(|kv| kv.mod_revision == done.revision), "all in one revision");
 }
 

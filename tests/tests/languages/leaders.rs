@@ -9,9 +9,9 @@ use std::time::Duration;
 use etcd_client::{GetOptions, SortOrder, SortTarget};
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::agents::Program;
+use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::history::{History, Pair};
-use gocore_etcd_tests::story::client;
-use gocore_etcd_tests::{Agent, Cluster, Etcd, Proxy, eventually, not_judged, seed};
+use gocore_etcd_tests::{Agent, Cluster, Etcd, Proxy, eventually, not_checked, seed};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
@@ -218,7 +218,7 @@ fn judge(history: &History, beliefs: &Beliefs) {
     }
     println!("{} leaderships, {} guarded writes, {} states", beliefs.0.len(), history.journal.len(), history.led.len());
     if !Etcd::find().has_lease_fixes() {
-        return not_judged("leaders", "this etcd lacks the lease fixes");
+        return not_checked("leaders", "this etcd lacks the lease fixes");
     }
     beliefs.judge();
 }

@@ -1,10 +1,10 @@
 //! Programs in different processes and languages share locks and elections. Each language has an agent
 //! (`gocore_etcd_tests::agents`), and all agents use the same protocol.
 
-mod away;
 mod exclusion;
 mod leaders;
-mod lost_in_time;
+mod loss_detection;
 mod readers;
 mod settings;
 mod story;
+mod unavailable;

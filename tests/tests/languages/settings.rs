@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::granted;
+use gocore_etcd_tests::fixtures::granted;
 
 use crate::story::{SOON, agent, ask_lock, programs};
 

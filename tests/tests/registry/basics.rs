@@ -8,7 +8,7 @@ use gocore_etcd_core::{
 };
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::story::{KEY, LONG, billing, client_of, stored, until_state};
+use crate::fixtures::{KEY, LONG, billing, client_of, stored, until_state};
 
 #[tokio::test]
 async fn an_instance_is_stored_as_go_stores_it_and_is_gone_after_deregistering() {

@@ -4,7 +4,7 @@ use gocore_etcd_core::{DescriptorUpdate, ErrorKind, RegisterOptions, Registratio
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
-use crate::story::{KEY, LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{KEY, LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
 
 #[tokio::test]
 async fn the_newer_registration_wins_whatever_program_makes_it() {

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ErrorKind, HealthCheck, RegisterOptions, Registra
 use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::story::{LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
 
 const OFTEN: Duration = Duration::from_millis(1);
 

@@ -1,9 +1,9 @@
 //! Registrations in a real etcd: an instance stays until its owner deregisters it, and comes back if it is removed.
 
 mod basics;
-mod comes_back;
 mod conflict;
-mod ends;
+mod deregistration;
+mod fixtures;
 mod health_check;
 mod pause;
-mod story;
+mod reregistration;

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, Reg
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{KEY, LONG, SOON, billing, client, client_of, register_elsewhere, stored, until_state};
+use crate::fixtures::{KEY, LONG, SOON, billing, client, client_of, register_elsewhere, stored, until_state};
 
 async fn until_gone(etcd: &etcd_client::Client) {
     eventually(SOON, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;

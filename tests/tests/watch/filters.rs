@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Change, ErrorKind, Op, Range, Txn, WatchOptions, WatchUpdate};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 
 use crate::next;
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use etcd_client::Permission;
 use futures_util::future::join_all;
 use gocore_etcd_core::{Change, Client, ErrorKind, KvWatch, Op, Range, Txn, WatchUpdate};
-use gocore_etcd_tests::story::{client, client_of, client_of_user, looking_briefly};
+use gocore_etcd_tests::fixtures::{client, client_of, client_of_user, poll_repeatedly};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
@@ -87,7 +87,7 @@ async fn a_caller_that_only_looks_briefly_gets_the_snapshot_and_each_change() {
     for _ in 0..3 {
         let revision = client.kv().put("a", "").await.expect("put");
         while picture.revision < revision {
-            picture.update(looking_briefly(async || watch.next().await).await.expect("no error"));
+            picture.update(poll_repeatedly(async || watch.next().await).await.expect("no error"));
         }
     }
     assert_eq!(picture.snapshots, 1);

@@ -35,7 +35,7 @@ async fn after_a_restored_backup_a_snapshot_tells_what_there_is_also_when_the_st
     server.restart().await;
     let (mut watch, mut picture, seen) = watched(&watching, &writing).await;
     proxy.cut();
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
     while put(&writing, "/w/new").await <= seen {}
     proxy.pass();
@@ -52,7 +52,7 @@ async fn a_watch_begins_anew_in_another_cluster_also_where_its_revisions_are_hig
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
     let (mut watch, mut picture, seen) = watched(&watching, &writing).await;
     proxy.cut();
-    server.found_anew();
+    server.reset_as_new_cluster();
     server.restart().await;
     put(&writing, "/w/unseen").await;
     while put(&writing, "/noise").await < seen + 5 {}
@@ -82,7 +82,7 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
     let mut picture = Picture::default();
     picture.update(next(&mut watch).await);
-    server.put_back(backup);
+    server.restore(backup);
     server.restart().await;
     put(&writing, "/w/end").await;
     proxy.pass();

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, Range, WatchOptions, WatchUpdate};
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Cluster, Server, eventually};
 use tokio::time::{Instant, timeout};
 

@@ -1,6 +1,6 @@
 //! Watches with authentication: tokens that expire while the stream is open, and users that are deleted.
 
-use gocore_etcd_tests::story::as_user;
+use gocore_etcd_tests::fixtures::as_user;
 use gocore_etcd_tests::{Auth, Etcd, ServerOptions, not_run};
 
 use super::*;

@@ -4,7 +4,7 @@ use std::fs;
 
 use gocore_etcd_core::Range;
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use serde_json::Value;
 
 use crate::shell::{Finished, Shell};

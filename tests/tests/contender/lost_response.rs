@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use etcd_client::Permission;
-use gocore_etcd_tests::story::client_of_user;
+use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
+use crate::fixtures::{SOON, client, client_of, impatient};
 use crate::kinds::{Kind, for_both, outcome};
-use crate::story::{SOON, client, client_of, impatient};
 
 const TTL: Duration = Duration::from_secs(20);
 /// How long answers stay away: longer than the client waits for the answer to a write before it finds out in another

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, DescriptorUpdate, ErrorKind, Regist
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::story::{KEY, LONG, SOON, billing, client, client_of, stored, until_back, until_state};
+use crate::fixtures::{KEY, LONG, SOON, billing, client, client_of, stored, until_back, until_state};
 
 #[tokio::test]
 async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_under_a_new_lease() {

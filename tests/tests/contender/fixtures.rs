@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::kinds::Owned;
 
-pub(crate) use gocore_etcd_tests::story::{SHORT_WAIT, SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, SOON, client, client_of};
 
 /// A client behind a proxy, with a short request timeout, so that an answer soon counts as lost.
 pub(crate) async fn impatient(proxy: &Proxy, request: Duration) -> Client {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use gocore_etcd_core::{Descriptor, Document};
 use gocore_etcd_tests::agents::Program;
-use gocore_etcd_tests::story::client_of;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Agent, Proxy, Server};
 use serde_json::json;
 

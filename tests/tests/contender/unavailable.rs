@@ -7,8 +7,8 @@ use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
+use crate::fixtures::{client_of, impatient};
 use crate::kinds::{KINDS, outcome};
-use crate::story::{client_of, impatient};
 
 /// Much longer than every limit here, so that nothing ends because a lease expires.
 const TTL: Duration = Duration::from_secs(60);

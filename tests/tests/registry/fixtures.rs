@@ -6,7 +6,7 @@ use etcd_client::PutOptions;
 use gocore_etcd_core::{Descriptor, Registration, RegistrationState};
 use gocore_etcd_tests::eventually;
 
-pub(crate) use gocore_etcd_tests::story::{SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 
 /// Much longer than every limit here, so that nothing comes back because a lease expires.
 pub(crate) const LONG: Duration = Duration::from_secs(60);

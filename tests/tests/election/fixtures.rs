@@ -8,7 +8,7 @@ use gocore_etcd_tests::eventually;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-pub(crate) use gocore_etcd_tests::story::{SOON, client, client_of, keys};
+pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of, keys};
 
 /// Much longer than every limit here, so that nothing happens because a lease expires.
 pub(crate) const TTL: Duration = Duration::from_secs(30);

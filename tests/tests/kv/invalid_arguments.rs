@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Op, Range, Result, Txn};
 
-use crate::story::{alone, fails};
+use crate::fixtures::{alone, fails};
 
 fn refused<T: Debug>(argument: &str, result: Result<T>) {
     let error = fails(ErrorKind::InvalidArgument, result);

@@ -5,10 +5,10 @@ use std::time::Duration;
 use etcd_client::Permission;
 use gocore_etcd_core::{CandidacyState, ErrorKind};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::story::client_of_user;
+use gocore_etcd_tests::fixtures::client_of_user;
 use tokio::time::timeout;
 
-use crate::story::{SOON, TTL, seen, until_leading};
+use crate::fixtures::{SOON, TTL, seen, until_leading};
 
 #[tokio::test]
 async fn who_may_not_is_told_so_once_and_goes_on_when_it_may() {

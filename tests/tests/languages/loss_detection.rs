@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gocore_etcd_tests::agents::Program;
-use gocore_etcd_tests::story::{at, deletion};
-use gocore_etcd_tests::{Agent, Etcd, Proxy, Server, clock, not_judged, seed};
+use gocore_etcd_tests::fixtures::{at, deletion};
+use gocore_etcd_tests::{Agent, Etcd, Proxy, Server, clock, not_checked, seed};
 use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -55,7 +55,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     let by_the_fault = verdicts.iter().filter(|(by_the_fault, _)| *by_the_fault).count();
     assert!(by_the_fault * 2 > verdicts.len(), "only {by_the_fault} locks were lost by the fault");
     if !Etcd::find().has_lease_fixes() {
-        return not_judged("a holder in a black hole", "this etcd lacks the lease fixes");
+        return not_checked("a holder in a black hole", "this etcd lacks the lease fixes");
     }
     assert!(verdicts.iter().all(|(_, in_time)| *in_time), "the server had given a lock away before its holder knew");
 }

@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use gocore_etcd_core::{ClientConfig, ErrorKind, RegistrationState};
-use gocore_etcd_tests::story::dropped_at_every_await;
+use gocore_etcd_tests::fixtures::dropped_at_every_await;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::story::{LONG, SOON, billing, client, client_of, stored};
+use crate::fixtures::{LONG, SOON, billing, client, client_of, stored};
 
 #[tokio::test]
 async fn dropping_it_or_closing_its_client_deregisters() {

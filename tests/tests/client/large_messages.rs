@@ -6,7 +6,7 @@ use etcd_client::WatchOptions;
 use gocore_etcd_core::{Client, ErrorKind, Range};
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::story::{SOON, client_of};
+use crate::fixtures::{SOON, client_of};
 
 const MEGABYTE: usize = 1_000_000;
 const TTL: Duration = Duration::from_secs(2);

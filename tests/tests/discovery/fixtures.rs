@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-pub(crate) use gocore_etcd_tests::story::{SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 
 /// The id of the instance that ends a test.
 pub(crate) const END: &str = "zz-end";

@@ -5,8 +5,8 @@ use std::time::Duration;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::{sleep, timeout};
 
+use crate::fixtures::{SHORT_WAIT, SOON, client, client_of, compact, still_owns, until_watched};
 use crate::kinds::{KINDS, outcome};
-use crate::story::{SHORT_WAIT, SOON, client, client_of, compact, still_owns, until_watched};
 
 const TTL: Duration = Duration::from_secs(10);
 

@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, Error, ErrorKind, KeyValue, Kv};
 use gocore_etcd_tests::{Server, ServerOptions};
 use tokio::task::JoinSet;
 
-use crate::story::{alone, client_of};
+use crate::fixtures::{alone, client_of};
 
 /// The maximum number of gets in one request. The first get is sent alone.
 const MAX_GETS: usize = 32;

@@ -124,7 +124,7 @@ pub async fn polled<F: Future>(future: F, polls: u32, within: Duration) -> Optio
 ///
 /// # Panics
 /// If there is no result soon.
-pub async fn looking_briefly<T>(mut next: impl AsyncFnMut() -> T) -> T {
+pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
     let looks = async {
         loop {
             match polled(next(), 1, SHORT_WAIT).await {
@@ -155,3 +155,5 @@ pub async fn dropped_at_every_await<T>(
     }
     panic!("{what}: not ended with {MAX_POLLS} polls");
 }
+
+pub use poll_repeatedly as looking_briefly;

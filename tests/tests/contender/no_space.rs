@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, DeleteOptions};
 use gocore_etcd_core::{Client, ErrorKind};
-use gocore_etcd_tests::{Server, ServerOptions, not_to_be_had};
+use gocore_etcd_tests::{Server, ServerOptions, skip_unsupported};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use crate::fixtures::{SOON, client_of, compact};
 use crate::kinds::{KINDS, outcome};
-use crate::story::{SOON, client_of, compact};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -54,7 +54,7 @@ async fn make_room(etcd: &etcd_client::Client) {
 async fn a_full_etcd_takes_nothing_away_gives_nothing_and_is_used_again_when_it_has_room() {
     let server = Server::start(ServerOptions::new().quota_backend_bytes(2 << 20)).await;
     if !server.etcd().has_lease_fixes() {
-        return not_to_be_had("a full etcd", "this old version then refuses even a delete in a transaction");
+        return skip_unsupported("a full etcd", "this old version then refuses even a delete in a transaction");
     }
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut contending = Vec::new();
