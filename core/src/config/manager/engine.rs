@@ -199,7 +199,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         match &settings.saved_defaults {
             SavedDefaults::All => {}
             SavedDefaults::Only(saved) => whole = without(&whole, &without(settings.defaults.nested(), saved.nested())),
-            SavedDefaults::None => whole = without(&whole, settings.defaults.nested()),
+            SavedDefaults::None | SavedDefaults::NoneOf(_) => whole = without(&whole, settings.defaults.nested()),
         }
         let known = given.base.as_ref().map(|base| Arc::new(base.values()));
         let mut changed = if known.is_some() {

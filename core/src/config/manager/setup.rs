@@ -60,6 +60,8 @@ pub enum SavedDefaults {
     Only(Document),
     /// Nothing.
     None,
+    /// Nothing. The document is that of `Only`: list items that it lacks are not stored by later writes either.
+    NoneOf(Document),
 }
 
 /// The settings after they were checked.

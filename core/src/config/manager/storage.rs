@@ -94,7 +94,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             None if !self.settings().defaults.nested().is_empty() => match &self.settings().saved_defaults {
                 SavedDefaults::All => self.save_defaults(&self.settings().defaults).await,
                 SavedDefaults::Only(defaults) => self.save_defaults(defaults).await,
-                SavedDefaults::None => Ok(None),
+                SavedDefaults::None | SavedDefaults::NoneOf(_) => Ok(None),
             },
             stored => Ok(stored),
         }
@@ -163,7 +163,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
 
     /// Applies an edit to the newest stored document and saves the result. Returns the saved document.
     pub(super) async fn save(&self, edit: &Edit) -> Result<Document> {
-        if let SavedDefaults::Only(saved) = &self.settings().saved_defaults {
+        if let SavedDefaults::Only(saved) | SavedDefaults::NoneOf(saved) = &self.settings().saved_defaults {
             edit.check_items(&without(self.settings().defaults.nested(), saved.nested()))?;
         }
         if let Some(saving) = self.settings().sources[0].edit(edit) {
