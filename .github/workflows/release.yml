@@ -1,4 +1,4 @@
-# Makes a release from a tag such as v0.2.0. CONTRIBUTING.md says what comes before the tag.
+# Makes a release from a tag such as v0.2.0. CONTRIBUTING.md lists the steps before tagging.
 name: release
 on:
   push:
@@ -72,7 +72,7 @@ jobs:
         with:
           path: dist
           merge-multiple: true
-      - name: Keep what belongs on PyPI
+      - name: Select the files for PyPI
         run: mkdir pypi && mv dist/*.whl "dist/gocore_etcd-${GITHUB_REF_NAME#v}.tar.gz" pypi/
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:

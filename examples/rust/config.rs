@@ -2,7 +2,7 @@
 //!
 //! Run with `cargo run --bin config [ENDPOINT]...` (default: 127.0.0.1:2379). It stores `billing.yaml` in the current
 //! directory, and also starts while etcd is unavailable. Edit the file, or write a value to etcd, where it applies to
-//! all machines: `etcdctl put /go-core/config/billing/port 8081`. It ends when the value `end` is true.
+//! all machines: `etcdctl put /go-core/config/billing/port 8081`. It exits when the value `end` is true.
 
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{Client, ClientConfig, Result};
@@ -31,7 +31,7 @@ async fn main() -> Result<()> {
     settings.on_change(move |old, new| {
         println!("{old:?} is now {new:?}");
         if new.end {
-            // Fails if the program is already ending and nobody receives this.
+            // Fails if the program is already exiting and has dropped the receiver.
             over.send(()).unwrap_or_default();
         }
     });

@@ -1,7 +1,7 @@
 //! Service discovery: a client that always knows the instances of a service.
 //!
 //! Run with `cargo run --bin discovery [ENDPOINT]...` (default: 127.0.0.1:2379). Start and stop instances with the
-//! example `registry`. It ends when the last instance is gone.
+//! example `registry`. It exits when the last instance is gone.
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Result, ServiceEventKind};
 

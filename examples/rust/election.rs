@@ -38,7 +38,7 @@ async fn write(client: Client, leadership: Arc<Leadership>) -> ControlFlow<i64> 
     match leadership.put(client.key(["reports", "last"]), "all is well").await {
         Ok(revision) => ControlFlow::Break(revision),
         Err(error) => {
-            println!("once more: {error}");
+            println!("campaigning again: {error}");
             ControlFlow::Continue(())
         }
     }

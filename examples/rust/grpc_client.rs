@@ -1,6 +1,6 @@
-//! Calls a gRPC service through tonic's balanced channel, while its instances come, end and are killed.
+//! Calls a gRPC service through tonic's balanced channel, while its instances start, exit and are killed.
 //!
-//! Run with `cargo run --bin grpc_client [ENDPOINT]...` (default: 127.0.0.1:2379), and start some `grpc_server`. It ends
+//! Run with `cargo run --bin grpc_client [ENDPOINT]...` (default: 127.0.0.1:2379), and start some `grpc_server`. It exits
 //! when the last instance is gone.
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use tonic_health::pb::health_client::HealthClient;
 
 /// The endpoints of a balanced channel: the instances of a service that accept connections.
 ///
-/// The channel itself reports a dead endpoint as ready, and goes on using it. So it must be removed.
+/// The channel itself reports a dead endpoint as ready, and keeps using it. So it must be removed.
 struct Endpoints {
     view: ServiceView,
     changes: mpsc::Sender<Change<String, Endpoint>>,
@@ -38,7 +38,7 @@ impl Endpoints {
             }
         }
         for gone in known.difference(&alive) {
-            let _ = self.changes.send(Change::Remove(gone.clone())).await; // fails only when the channel has ended
+            let _ = self.changes.send(Change::Remove(gone.clone())).await; // fails only when the channel is closed
         }
         for new in alive.difference(&known) {
             match Endpoint::from_shared(format!("http://{new}")) {
@@ -49,7 +49,7 @@ impl Endpoints {
         *known = alive;
     }
 
-    /// Follows the view. It also looks every second, because an instance that was started again is no change of the view
+    /// Follows the view. It also polls every second, because an instance that was started again is no change of the view
     /// while it is still listed.
     async fn follow(self: Arc<Self>) {
         let mut changes = self.view.changes();

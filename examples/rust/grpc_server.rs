@@ -1,7 +1,7 @@
 //! A gRPC service whose instances register themselves. `grpc_client` calls them.
 //!
 //! Run it several times with `cargo run --bin grpc_server [ENDPOINT]...` (default: 127.0.0.1:2379). At SIGTERM or Ctrl-C
-//! it finishes what it has begun, and ends. The service is gRPC's standard health service, which needs no generated code.
+//! it finishes the calls in progress and exits. The service is gRPC's standard health service, which needs no generated code.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let (_reporter, health) = tonic_health::server::health_reporter();
     let server = Server::builder().layer(InterceptorLayer::new(told)).add_service(health);
 
-    // The port is open, so callers may come.
+    // The port is open, so the instance can be registered.
     let instance = Descriptor::new("greeter", &address, &address);
     let registration = client.register(instance, Duration::from_secs(15)).await?;
     println!("serving at {address}");
@@ -46,7 +46,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Waits for SIGTERM or Ctrl-C. Then no new callers come, because nobody finds the instance any more.
+/// Waits for SIGTERM or Ctrl-C. Then pauses the registration, so that no new callers find the instance.
 async fn drained(registration: &Registration) {
     let mut terminate = signal(SignalKind::terminate()).expect("signals can be handled");
     tokio::select! {

@@ -21,7 +21,7 @@ async fn main() -> Result<()> {
     println!("holding {} with fencing token {}", lock.key(), lock.token());
 
     tokio::select! {
-        () = lock.lost() => println!("lost: stop here, the next owner may begin any moment now"),
+        () = lock.lost() => println!("lost: stop here, the next owner may start at any moment"),
         revision = work(&client, &lock) => println!("the report was written at revision {}", revision?),
     }
     lock.unlock().await?; // fails with Lost if it was lost before

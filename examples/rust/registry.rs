@@ -30,12 +30,12 @@ async fn main() -> Result<()> {
             Some(state) = changes.next() => match state {
                 RegistrationState::Registered => println!("others can find it"),
                 RegistrationState::Conflict => break println!("another process has registered the same id"),
-                state => println!("not for now: {state:?}"),
+                state => println!("not listed now: {state:?}"),
             },
         }
     }
-    // This also deregisters. With the limit, the program ends in time while etcd is unavailable: 10 s after SIGTERM,
-    // containers are killed. Others then see the instance until its TTL is over.
+    // This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after SIGTERM,
+    // containers are killed. Others then see the instance until its TTL expires.
     match client.close_within(Duration::from_secs(4)).await {
         Ok(()) => println!("deregistered"),
         Err(error) => eprintln!("{error}"),

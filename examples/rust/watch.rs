@@ -1,7 +1,7 @@
 //! Watching keys: feature flags that are always up to date.
 //!
 //! Run with `cargo run --bin watch [ENDPOINT]...` (default: 127.0.0.1:2379). Then put and delete keys below
-//! `/go-core/flags/`, and stop, restart or compact etcd. It ends when the flag `end` is put.
+//! `/go-core/flags/`, and stop, restart or compact etcd. It exits when the flag `end` is put.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ async fn main() -> Result<()> {
             told => told?,
         };
         match update {
-            // All current flags: at the beginning, and again if changes may have been missed. They replace the old
+            // All current flags: at the start, and again if changes may have been missed. They replace the old
             // ones.
             WatchUpdate::Snapshot { kvs, .. } => {
                 flags = kvs.into_iter().map(|kv| (kv.key, kv.value)).collect();
@@ -36,7 +36,7 @@ async fn main() -> Result<()> {
             }
             WatchUpdate::Changes { changes, .. } => changes.into_iter().for_each(|change| apply(&mut flags, change)),
             WatchUpdate::Connected(true) => println!("up to date"),
-            WatchUpdate::Connected(false) => println!("etcd is away: changes will come later"),
+            WatchUpdate::Connected(false) => println!("etcd is unavailable: changes will come later"),
             _ => {}
         }
     }

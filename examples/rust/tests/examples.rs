@@ -15,59 +15,59 @@ fn start(program: &str, server: &Server) -> Command {
     command
 }
 
-/// Returns the output of a program after it has ended successfully.
-async fn told(mut command: Command) -> Vec<String> {
-    let output = tokio::time::timeout(SOON, command.output()).await.expect("it ends").expect("it runs");
+/// Returns the output of a program after it has exited successfully.
+async fn output_of(mut command: Command) -> Vec<String> {
+    let output = tokio::time::timeout(SOON, command.output()).await.expect("it exits").expect("it runs");
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
 }
 
 #[tokio::test]
-async fn the_example_of_a_lock_gives_back_what_it_had() {
+async fn the_example_of_a_lock_releases_it() {
     let server = Server::plain().await;
-    let told = told(start(env!("CARGO_BIN_EXE_lock"), &server)).await;
-    assert_eq!(told.last().map(String::as_str), Some("unlocked"));
+    let output = output_of(start(env!("CARGO_BIN_EXE_lock"), &server)).await;
+    assert_eq!(output.last().map(String::as_str), Some("unlocked"));
     assert_eq!(server.metrics().await.requests_of("LeaseRevoke"), 1);
 }
 
 #[tokio::test]
 async fn the_example_of_a_job_takes_a_permit_and_finishes() {
     let server = Server::plain().await;
-    assert_eq!(told(start(env!("CARGO_BIN_EXE_job"), &server)).await, ["exporting as one of 1", "finished"]);
+    assert_eq!(output_of(start(env!("CARGO_BIN_EXE_job"), &server)).await, ["exporting as one of 1", "finished"]);
 }
 
 #[tokio::test]
 async fn the_example_of_an_election_leads_and_sees_that_it_does() {
     let server = Server::plain().await;
-    let told = told(start(env!("CARGO_BIN_EXE_election"), &server)).await;
-    let said = |words: &str| told.iter().any(|line| line.contains(words));
-    assert!(said("leading with fencing token"), "{told:?}");
-    assert!(said(" leads with token "), "{told:?}");
-    assert!(said("the report was written at revision "), "{told:?}");
-    assert_eq!(server.metrics().await.requests_of("LeaseRevoke"), 1, "it gave back what it had");
+    let output = output_of(start(env!("CARGO_BIN_EXE_election"), &server)).await;
+    let printed = |words: &str| output.iter().any(|line| line.contains(words));
+    assert!(printed("leading with fencing token"), "{output:?}");
+    assert!(printed(" leads with token "), "{output:?}");
+    assert!(printed("the report was written at revision "), "{output:?}");
+    assert_eq!(server.metrics().await.requests_of("LeaseRevoke"), 1, "it has revoked its lease");
 }
 
 #[tokio::test]
-async fn the_example_of_a_watch_tells_of_each_change() {
+async fn the_example_of_a_watch_reports_each_change() {
     let server = Server::plain().await;
     let mut kv = server.client().await.kv_client();
     kv.put("/go-core/flags/old", "on", None).await.expect("put");
-    let program = tokio::spawn(told(start(env!("CARGO_BIN_EXE_watch"), &server)));
+    let program = tokio::spawn(output_of(start(env!("CARGO_BIN_EXE_watch"), &server)));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
     eventually(SOON, "it watches", watched).await;
     kv.put("/go-core/flags/new", "on", None).await.expect("put");
     kv.delete("/go-core/flags/old", None).await.expect("delete");
     kv.put("/go-core/flags/end", "", None).await.expect("put");
-    let told = program.await.expect("no panic");
+    let output = program.await.expect("no panic");
     let changes = ["/go-core/flags/new = on", "/go-core/flags/old is gone", "/go-core/flags/end = "];
-    assert_eq!(told.iter().filter(|line| line.contains("/flags/")).collect::<Vec<_>>(), changes, "{told:?}");
-    assert!(told.contains(&"flags: 1".to_owned()), "{told:?}");
+    assert_eq!(output.iter().filter(|line| line.contains("/flags/")).collect::<Vec<_>>(), changes, "{output:?}");
+    assert!(output.contains(&"flags: 1".to_owned()), "{output:?}");
 }
 
 #[tokio::test]
 async fn the_examples_of_a_service_find_each_other_until_sigterm_ends_the_instance() {
     let server = Server::plain().await;
-    let finder = tokio::spawn(told(start(env!("CARGO_BIN_EXE_discovery"), &server)));
+    let finder = tokio::spawn(output_of(start(env!("CARGO_BIN_EXE_discovery"), &server)));
     let instance = start(env!("CARGO_BIN_EXE_registry"), &server).spawn().expect("it runs");
     // The watches are those of the instance's key, of the view and of the events.
     let watched = async || (server.metrics().await.watchers() == 3).then_some(());
@@ -75,13 +75,13 @@ async fn the_examples_of_a_service_find_each_other_until_sigterm_ends_the_instan
     let pid = instance.id().expect("it runs").try_into().expect("a pid");
     // SAFETY: plain system call; the process is our child and not yet waited for.
     assert_eq!(unsafe { libc::kill(pid, libc::SIGTERM) }, 0);
-    let output = tokio::time::timeout(SOON, instance.wait_with_output()).await.expect("it ends").expect("it ran");
+    let output = tokio::time::timeout(SOON, instance.wait_with_output()).await.expect("it exits").expect("it ran");
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     assert_eq!(String::from_utf8_lossy(&output.stdout).lines().last(), Some("deregistered"));
-    let told = finder.await.expect("no panic");
+    let output = finder.await.expect("no panic");
     let events = ["Added billing-1 at 10.0.0.5:8080", "Removed billing-1 at 10.0.0.5:8080"];
-    assert_eq!(told[told.len() - 2..], events, "{told:?}");
-    assert!(told.contains(&"a request would go to 10.0.0.5:8080".to_owned()), "{told:?}");
+    assert_eq!(output[output.len() - 2..], events, "{output:?}");
+    assert!(output.contains(&"a request would go to 10.0.0.5:8080".to_owned()), "{output:?}");
 }
 
 #[tokio::test]
@@ -93,22 +93,22 @@ async fn the_example_of_a_configuration_follows_its_file_and_etcd() {
     std::fs::write(&file, "host: here\n").expect("written");
     let mut command = start(env!("CARGO_BIN_EXE_config"), &server);
     command.current_dir(directory.path());
-    let program = tokio::spawn(told(command));
+    let program = tokio::spawn(output_of(command));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
     eventually(SOON, "it follows etcd", watched).await;
     kv.put("/go-core/config/billing/port", "0", None).await.expect("put");
     kv.put("/go-core/config/billing/port", "8081", None).await.expect("put");
     kv.put("/go-core/config/billing/end", "true", None).await.expect("put");
-    let told = program.await.expect("no panic");
+    let output = program.await.expect("no panic");
     let started = r#"started with Settings { host: "here", port: 8080, end: false }"#;
-    assert!(told.iter().any(|line| line == started), "{told:?}");
-    assert!(told.iter().any(|line| line.starts_with("nothing changes: ")), "port 0 is refused: {told:?}");
+    assert!(output.iter().any(|line| line == started), "{output:?}");
+    assert!(output.iter().any(|line| line.starts_with("nothing changes: ")), "port 0 is refused: {output:?}");
     let last = r#"is now Settings { host: "here", port: 8081, end: true }"#;
-    assert!(told.last().is_some_and(|line| line.ends_with(last)), "{told:?}");
+    assert!(output.last().is_some_and(|line| line.ends_with(last)), "{output:?}");
 }
 
 #[tokio::test]
-async fn calls_over_grpc_continue_while_an_instance_is_killed_and_another_comes() {
+async fn calls_over_grpc_continue_while_an_instance_is_killed_and_another_starts() {
     let server = Server::plain().await;
     let start = |program| {
         let mut program = start(program, &server).stderr(Stdio::inherit()).spawn().expect("it runs");
@@ -118,15 +118,15 @@ async fn calls_over_grpc_continue_while_an_instance_is_killed_and_another_comes(
     let serve = || start(env!("CARGO_BIN_EXE_grpc_server"));
     let (mut dies, mut its_lines) = serve();
     let (_stays, mut other_lines) = serve();
-    let (_client, mut told) = start(env!("CARGO_BIN_EXE_grpc_client"));
+    let (_client, mut output) = start(env!("CARGO_BIN_EXE_grpc_client"));
     next(&mut its_lines, "called").await;
     next(&mut other_lines, "called").await;
     dies.kill().await.expect("it runs");
     let (_comes, mut new_lines) = serve();
     next(&mut new_lines, "called").await;
     for _ in 0..2 {
-        let told = next(&mut told, " failed").await;
-        assert!(told.ends_with(" calls, 0 failed"), "{told}");
+        let output = next(&mut output, " failed").await;
+        assert!(output.ends_with(" calls, 0 failed"), "{output}");
     }
 }
 
@@ -134,7 +134,7 @@ async fn calls_over_grpc_continue_while_an_instance_is_killed_and_another_comes(
 async fn next(lines: &mut Lines<BufReader<ChildStdout>>, end: &str) -> String {
     let found = async {
         loop {
-            let line = lines.next_line().await.expect("text").expect("it runs");
+            let line = lines.next_line().await.expect("UTF-8").expect("it runs");
             if line.ends_with(end) {
                 return line;
             }
