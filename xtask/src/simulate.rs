@@ -1,41 +1,47 @@
 //! `cargo xtask simulate`: runs the whole library in simulated time, with faults that follow from a seed.
 //!
 //! The simulation replaces the clock, the random numbers and the network. This takes flags for the compiler, so it has a
-//! target directory of its own.
+//! target directory of its own. It is built with a copy of the core in which mutations can be switched on.
 
-use std::process::Command;
+mod mutated_core;
 
 use anyhow::Result;
 use gocore_etcd_release::cargo::cargo;
+use gocore_etcd_release::paths::workspace;
 
 use crate::run::show;
 
 const PACKAGE: &str = "gocore-etcd-simulation";
+const TARGET: &str = "target/simulation";
 /// With these, the library has its simulated network, tokio's `select!` follows the seed, and so does the crate
 /// `getrandom`.
 const FLAGS: &str = "--cfg simulation --cfg tokio_unstable --cfg getrandom_backend=\"linux_getrandom\"";
 
-/// Runs schedules for as long as asked, or one seed.
+/// Runs schedules for as long as asked, or one seed. With `--test` as the first argument, runs the simulation's tests.
 pub(crate) fn run(args: &[String]) -> Result<()> {
-    let mut run = simulated("run");
-    run.args(["--quiet", "--bin", "simulate", "--"]).args(args);
-    show(run)
+    match args {
+        [first, args @ ..] if first == "--test" => simulated("test", &["--"], args),
+        _ => simulated("run", &["--quiet", "--bin", "simulate", "--"], args),
+    }
 }
 
 /// Runs the tests of the simulation.
 pub(crate) fn test() -> Result<()> {
-    show(simulated("test"))
+    simulated("test", &[], &[])
 }
 
 /// Runs the lints. Without the flags, the crate is empty.
 pub(crate) fn check() -> Result<()> {
-    let mut clippy = simulated("clippy");
-    clippy.args(["--all-targets", "--", "-D", "warnings"]);
-    show(clippy)
+    simulated("clippy", &["--all-targets", "--", "-D", "warnings"], &[])
 }
 
-fn simulated(command: &str) -> Command {
-    let mut cargo = cargo(&[command, "--locked", "--profile", "simulation", "--package", PACKAGE]);
-    cargo.env("RUSTFLAGS", FLAGS).env("CARGO_TARGET_DIR", "target/simulation");
-    cargo
+/// Updates the copy of the core, and runs a command of cargo for the simulation.
+fn simulated(command: &str, options: &[&str], args: &[String]) -> Result<()> {
+    let copy = format!("{TARGET}/workspace");
+    mutated_core::prepare(&workspace(), &workspace().join(&copy))?;
+    let manifest = format!("{copy}/Cargo.toml");
+    let mut cargo = cargo(&[command, "--manifest-path", &manifest, "--locked", "--profile", "simulation"]);
+    cargo.args(["--package", PACKAGE]).args(options).args(args);
+    cargo.env("RUSTFLAGS", FLAGS).env("CARGO_TARGET_DIR", TARGET);
+    show(cargo)
 }

@@ -7,7 +7,7 @@ use tokio::io::{DuplexStream, copy_bidirectional, duplex};
 
 use crate::cluster::Cluster;
 use crate::network::locked;
-use crate::{chance, say, server};
+use crate::{random, server, trace};
 
 /// How many bytes the balancer holds in each direction.
 const BUFFER: usize = 64 << 10;
@@ -27,8 +27,8 @@ impl Balancers {
 
     /// Accepts a connection at once, and closes it if its backend refuses. None if `host` has no balancer.
     pub(crate) fn connect(&self, host: &str, client: &str) -> Option<DuplexStream> {
-        let (cluster, member) = locked(&self.0).get(host).map(|all| all[chance::number(0..all.len())].clone())?;
-        say!("{host} passes a connection of {client} to {}", cluster.describe(member));
+        let (cluster, member) = locked(&self.0).get(host).map(|all| all[random::number(0..all.len())].clone())?;
+        trace!("{host} passes a connection of {client} to {}", cluster.describe(member));
         let ((ours, mut accepted), client) = (duplex(BUFFER), client.to_owned());
         tokio::spawn(async move {
             let (mut passed, theirs) = cluster.connect(&client, member).await?;

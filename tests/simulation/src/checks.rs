@@ -1,8 +1,8 @@
-//! The promises of `docs/guarantees.md`, each with what it takes to see it broken.
+//! The checks that detect a violation of the guarantees in `docs/guarantees.md`.
 
 pub mod exclusion;
 pub mod history;
-pub mod limits;
+pub mod leftovers;
 pub mod periods;
-pub mod remains;
 pub mod staleness;
+pub mod timeouts;

@@ -1,7 +1,7 @@
 //! A cluster of etcd: members that share one store, elect a leader, and fail as the schedule says.
 //!
-//! The consensus itself is not simulated. A write takes time, needs a leader and a member that reaches it, and may or may
-//! not be applied if the leader changes meanwhile. Members apply what was committed with a delay of their own.
+//! The consensus itself is not simulated. A write takes time, needs a leader and a member that reaches it, and may or
+//! may not be applied if the leader changes meanwhile. Members apply what was committed with a delay of their own.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -11,15 +11,15 @@ use etcd_client::proto::{PbEvent, PbResponseHeader, PbTxnRequest, PbTxnResponse}
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use crate::chance;
 use crate::network::{Direction, End, Paths, locked};
-use crate::refusal::{self, Refusal};
-use crate::say;
+use crate::random;
+use crate::rpc_error::{self, RpcError};
 use crate::store::{Store, Tick};
+use crate::trace;
 use crate::users::{Tokens, Users};
 
+mod direct_access;
 mod faults;
-mod hands;
 mod users;
 
 /// How long etcd tries to apply a request.
@@ -45,12 +45,12 @@ pub struct Settings {
     pub second: Duration,
     /// How long the cluster is busy with each write.
     pub write: Duration,
-    /// How often a quiet watch tells its revision.
+    /// How often a quiet watch sends a progress notification.
     pub progress: Duration,
-    /// How long a token lives that nobody uses. None: clients need no user.
+    /// The TTL of an unused token. None: clients need no user.
     pub token: Option<Duration>,
-    /// The user has all rights below this prefix.
-    pub rights: &'static str,
+    /// The user has all permissions below this prefix.
+    pub permitted_prefix: &'static str,
 }
 
 impl Default for Settings {
@@ -64,7 +64,7 @@ impl Default for Settings {
             write: Duration::from_micros(300),
             progress,
             token: None,
-            rights: "",
+            permitted_prefix: "",
         }
     }
 }
@@ -137,7 +137,7 @@ impl Cluster {
             busy_until: Mutex::default(),
             write: Mutex::new(settings.write),
             is_full: Mutex::default(),
-            users: Mutex::new(Users::new(settings.token, settings.rights)),
+            users: Mutex::new(Users::new(settings.token, settings.permitted_prefix)),
             observers: Mutex::default(),
             settings,
         }));
@@ -152,7 +152,7 @@ impl Cluster {
         &self.0.settings
     }
 
-    /// A member in the words of the log.
+    /// The name of a member in the log.
     pub(crate) fn describe(&self, member: usize) -> String {
         match self.settings() {
             Settings { is_learner: true, .. } => "the learner".to_owned(),
@@ -177,9 +177,9 @@ impl Cluster {
         Tick { now: Instant::now(), second: self.0.settings.second }
     }
 
-    /// Looks at the store.
-    pub(crate) fn store<T>(&self, look: impl FnOnce(&Store) -> T) -> T {
-        look(&locked(&self.0.store))
+    /// Reads the store.
+    pub(crate) fn store<T>(&self, read: impl FnOnce(&Store) -> T) -> T {
+        read(&locked(&self.0.store))
     }
 
     pub(crate) fn header(&self, member: usize, revision: i64) -> PbResponseHeader {
@@ -197,7 +197,7 @@ impl Cluster {
         &self,
         member: usize,
         change: impl FnOnce(&mut Store, Tick) -> T,
-    ) -> Result<(i64, T), Refusal> {
+    ) -> Result<(i64, T), RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
         let turn = {
@@ -208,43 +208,43 @@ impl Cluster {
         };
         sleep_until(turn).await;
         if self.0.term.borrow().number != term {
-            if chance::happens(0.5) {
+            if random::happens(0.5) {
                 self.commit(change);
             }
             sleep_until(deadline).await;
-            return Err(refusal::TIMED_OUT_LEADER);
+            return Err(rpc_error::TIMED_OUT_LEADER);
         }
         let (revision, result) = self.commit(change);
         // The member answers when it has applied the write itself.
         let mut applied = self.applied(member);
         match timeout_at(deadline, applied.wait_for(|applied| *applied >= revision)).await {
             Ok(_) => Ok((revision, result)),
-            Err(_) => Err(refusal::TIMED_OUT),
+            Err(_) => Err(rpc_error::TIMED_OUT),
         }
     }
 
     /// Waits until `member` has all that was committed, as a linearizable read does. Returns the revision.
-    pub(crate) async fn catch_up(&self, member: usize) -> Result<i64, Refusal> {
+    pub(crate) async fn catch_up(&self, member: usize) -> Result<i64, RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
         let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued);
         let (mut applied, mut learned) = (self.applied(member), self.0.members[member].learned.subscribe());
         if timeout_at(deadline, learned.wait_for(|learned| *learned >= issued)).await.is_err() {
-            return Err(refusal::TIMED_OUT);
+            return Err(rpc_error::TIMED_OUT);
         }
         let revision = timeout_at(deadline, applied.wait_for(|applied| *applied >= committed)).await;
         let revision =
-            revision.map_or(Err(refusal::TIMED_OUT), |revision| revision.map_or(Ok(committed), |at| Ok(*at)));
-        if self.0.term.borrow().number != term { Err(refusal::LEADER_CHANGED) } else { revision }
+            revision.map_or(Err(rpc_error::TIMED_OUT), |revision| revision.map_or(Ok(committed), |at| Ok(*at)));
+        if self.0.term.borrow().number != term { Err(rpc_error::LEADER_CHANGED) } else { revision }
     }
 
     /// Runs a transaction that only reads.
-    pub(crate) fn read_txn(&self, request: &PbTxnRequest, revision: i64) -> Result<PbTxnResponse, Refusal> {
+    pub(crate) fn read_txn(&self, request: &PbTxnRequest, revision: i64) -> Result<PbTxnResponse, RpcError> {
         locked(&self.0.store).txn(request, revision)
     }
 
     /// Renews a lease through `member`. Returns its TTL; 0 if it does not exist.
-    pub(crate) async fn renew(&self, member: usize, lease: i64) -> Result<(i64, i64), Refusal> {
+    pub(crate) async fn renew(&self, member: usize, lease: i64) -> Result<(i64, i64), RpcError> {
         self.leader_for(member, Instant::now() + REQUEST_TIMEOUT).await?;
         let ttl = locked(&self.0.store).renew(lease, self.tick());
         self.0.leases_changed.send_replace(());
@@ -270,7 +270,7 @@ impl Cluster {
     }
 
     /// The term in which `member` reaches a leader.
-    async fn leader_for(&self, member: usize, deadline: Instant) -> Result<u64, Refusal> {
+    async fn leader_for(&self, member: usize, deadline: Instant) -> Result<u64, RpcError> {
         let mut term = self.0.term.subscribe();
         loop {
             let Term { number, leader } = *term.borrow_and_update();
@@ -278,11 +278,11 @@ impl Cluster {
                 (Some(_), None) => return Ok(number),
                 (None, _) => match timeout_at(deadline, term.changed()).await {
                     Ok(_) => {}
-                    Err(_) => return Err(refusal::TIMED_OUT),
+                    Err(_) => return Err(rpc_error::TIMED_OUT),
                 },
                 (_, Some(end)) if end > deadline => {
                     sleep_until(deadline).await;
-                    return Err(refusal::TIMED_OUT);
+                    return Err(rpc_error::TIMED_OUT);
                 }
                 (_, Some(end)) => sleep_until(end).await,
             }
@@ -338,7 +338,7 @@ impl Cluster {
         }
     }
 
-    /// Ends leases that have expired, as long as there is a leader.
+    /// Revokes leases that have expired, as long as there is a leader.
     async fn expire_leases(self) {
         let (mut changed, mut term) = (self.0.leases_changed.subscribe(), self.0.term.subscribe());
         loop {
@@ -358,7 +358,7 @@ impl Cluster {
                 () = expired => {}
             }
             if let Some((_, id)) = next {
-                say!("etcd: the lease {id:x} has expired");
+                trace!("etcd: the lease {id:x} has expired");
                 // It exists: nothing has changed since.
                 let _ = self.commit(|store, _| store.revoke(id)).1;
             }

@@ -1,4 +1,4 @@
-//! The command line: which schedules to run, and how a failing one is told.
+//! The command line: selects the schedules to run, and prints the one that fails.
 
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -7,120 +7,144 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::log::Detail;
+use crate::mutations;
 use crate::network::locked;
 use crate::scenarios::{self, Scenario};
 use crate::world::{Options, Report};
 
-const USAGE: &str = "simulate [--seed S] [--minutes N] [--scenario NAME] [--runs N] [--mistake NAME] [--messages]";
+const USAGE: &str = "usage: cargo xtask simulate [--scenario NAME] [--mutation NAME] [--minutes N] [--runs N] \
+                     [--first-seed S] [--seed S] [--messages]\n       \
+                     cargo xtask simulate --test [FILTER]";
+
+/// How long to search if neither the time nor the number of schedules is given.
+const DEFAULT_DURATION: Duration = Duration::from_secs(60);
 
 /// What to run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Plan {
     scenario: Option<Scenario>,
-    /// One seed alone, whose schedule is told.
+    mutation: Option<&'static str>,
+    /// Runs only this seed, and prints its events.
     seed: Option<u64>,
-    minutes: f64,
-    runs: u64,
-    detail: Detail,
-    /// What the library does wrong.
-    mistake: &'static str,
+    /// The seed at which a search starts. Random by default.
+    first_seed: Option<u64>,
+    duration: Option<Duration>,
+    runs: Option<u64>,
+    prints_messages: bool,
 }
 
 /// Runs the command.
 pub fn run(args: impl Iterator<Item = String>) -> ExitCode {
     let plan = match Plan::parse(args) {
         Ok(plan) => plan,
-        Err(why) => {
-            eprintln!("{why}\n{USAGE}");
+        Err(error) => {
+            eprintln!("{error}\n{USAGE}");
             return ExitCode::FAILURE;
         }
     };
     let failed = match plan.seed {
-        Some(seed) => plan.scenarios().iter().any(|scenario| !tell(*scenario, &plan.options(seed))),
-        None => search(plan).is_some_and(|(scenario, seed)| !tell(scenario, &plan.options(seed))),
+        Some(seed) => plan.scenarios().iter().any(|scenario| !replay(*scenario, &plan.options(seed))),
+        None => search(plan).is_some_and(|(scenario, seed)| !replay(scenario, &plan.options(seed))),
     };
     if failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-/// Runs a schedule again and prints what happened. Returns whether it held.
-fn tell(scenario: Scenario, options: &Options) -> bool {
-    let Report { log, broken, duration } = scenario.run(options);
+/// Runs a schedule and prints its events. Returns whether all guarantees held.
+fn replay(scenario: Scenario, options: &Options) -> bool {
+    let Report { log, violation, duration } = scenario.run(options);
     log.lines.iter().for_each(|line| println!("{line}"));
     let (name, seed) = (scenario.name, options.seed);
     println!("{name}, seed {seed}: {} messages in {duration:.1?} of simulated time", log.messages);
-    match &broken {
-        None => println!("all promises held"),
-        Some(promise) => {
-            let mistake = if options.mistake.is_empty() { "" } else { " --mistake " };
-            println!("BROKEN: {promise}");
-            println!("again: cargo xtask simulate --scenario {name} --seed {seed}{mistake}{}", options.mistake);
+    match &violation {
+        None => println!("all guarantees held"),
+        Some(violation) => {
+            let mutation = options.mutation.map(|name| format!(" --mutation {name}")).unwrap_or_default();
+            println!("VIOLATION: {violation}");
+            println!("to reproduce: cargo xtask simulate --scenario {name} --seed {seed}{mutation}");
         }
     }
-    broken.is_none()
+    violation.is_none()
 }
 
-/// Runs schedules on every core until one fails or the time is over.
+/// Runs schedules on every core until one fails or a limit is reached. Each schedule has the next seed and the next
+/// scenario.
 fn search(plan: Plan) -> Option<(Scenario, u64)> {
-    let (next, failed) = (AtomicU64::new(0), Mutex::new(None));
-    let (began, limit) = (Instant::now(), Duration::from_secs_f64(60.0 * plan.minutes));
-    let (first, scenarios) = (fastrand::u64(..u64::from(u32::MAX)), plan.scenarios());
-    let simulated = AtomicU64::new(0);
+    let (max_runs, max_duration) = match plan.runs {
+        Some(runs) => (runs, plan.duration.unwrap_or(Duration::MAX)),
+        None => (u64::MAX, plan.duration.unwrap_or(DEFAULT_DURATION)),
+    };
+    let first = plan.first_seed.unwrap_or_else(|| fastrand::u32(..).into());
+    let (start, scenarios) = (Instant::now(), plan.scenarios());
+    let (next, simulated, failed) = (AtomicU64::new(0), AtomicU64::new(0), Mutex::new(None));
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                while began.elapsed() < limit && locked(&failed).is_none() {
+                while start.elapsed() < max_duration && locked(&failed).is_none() {
                     let number = next.fetch_add(1, Ordering::Relaxed);
-                    if number >= plan.runs {
+                    if number >= max_runs {
                         break;
                     }
-                    let (scenario, seed) = (scenarios[number as usize % scenarios.len()], first + number);
-                    let report = scenario.run(&Options { detail: Detail::Sum, ..plan.options(seed) });
+                    let (scenario, seed) = (scenarios[number as usize % scenarios.len()], first.wrapping_add(number));
+                    let report = scenario.run(&Options { detail: Detail::Checksum, ..plan.options(seed) });
                     simulated.fetch_add(report.duration.as_secs(), Ordering::Relaxed);
-                    if report.broken.is_some() {
+                    if report.violation.is_some() {
                         locked(&failed).get_or_insert((scenario, seed));
                     }
                 }
             });
         }
     });
-    let (runs, hours) = (next.into_inner().min(plan.runs), simulated.into_inner() as f64 / 3600.0);
-    println!("{runs} schedules, {hours:.1} simulated hours, in {:.1?}", began.elapsed());
+    let (runs, hours) = (next.into_inner().min(max_runs), simulated.into_inner() as f64 / 3600.0);
+    println!("{runs} schedules from seed {first}, {hours:.1} simulated hours, in {:.1?}", start.elapsed());
     failed.into_inner().ok().flatten()
 }
 
 impl Plan {
     fn parse(mut args: impl Iterator<Item = String>) -> Result<Self, String> {
-        let mut plan =
-            Self { scenario: None, seed: None, minutes: 1.0, runs: u64::MAX, detail: Detail::Story, mistake: "" };
+        let mut plan = Self::default();
         while let Some(name) = args.next() {
             if name == "--messages" {
-                plan.detail = Detail::Messages;
+                plan.prints_messages = true;
                 continue;
             }
             let value = args.next().ok_or_else(|| format!("{name} needs a value"))?;
-            let number = || value.parse().map_err(|_| format!("{name}: {value} is not a number"));
+            let invalid = || format!("{name}: {value} is not a valid number");
+            let integer = || value.parse().map_err(|_| invalid());
             match name.as_str() {
-                "--seed" => plan.seed = Some(number()?),
-                "--mistake" => plan.mistake = value.leak(),
-                "--runs" => plan.runs = number()?,
-                "--minutes" => plan.minutes = value.parse().map_err(|_| format!("{name}: {value} is not a number"))?,
-                "--scenario" => {
-                    let names = || scenarios::ALL.iter().map(|scenario| scenario.name).collect::<Vec<_>>().join(", ");
-                    let scenario = Scenario::named(&value);
-                    plan.scenario =
-                        Some(scenario.ok_or_else(|| format!("there is no {value}; there are {}", names()))?);
+                "--seed" => plan.seed = Some(integer()?),
+                "--first-seed" => plan.first_seed = Some(integer()?),
+                "--runs" => plan.runs = Some(integer()?),
+                "--minutes" => {
+                    let minutes: f64 = value.parse().map_err(|_| invalid())?;
+                    plan.duration = Some(Duration::try_from_secs_f64(60.0 * minutes).map_err(|_| invalid())?);
                 }
-                _ => return Err(format!("there is no option {name}")),
+                "--mutation" | "--mistake" => {
+                    let names = mutations::distinct().map(|mutation| mutation.name);
+                    plan.mutation = Some(one_of("mutation", names, &value)?);
+                }
+                "--scenario" => {
+                    let names = scenarios::ALL.iter().map(|scenario| scenario.name);
+                    plan.scenario = Scenario::named(one_of("scenario", names, &value)?);
+                }
+                _ => return Err(format!("unknown option {name}")),
             }
         }
         Ok(plan)
     }
 
     fn options(&self, seed: u64) -> Options {
-        Options { seed, mistake: self.mistake, detail: self.detail }
+        let detail = if self.prints_messages { Detail::Messages } else { Detail::Events };
+        Options { seed, mutation: self.mutation, detail }
     }
 
     fn scenarios(&self) -> Vec<Scenario> {
         self.scenario.map_or_else(|| scenarios::ALL.to_vec(), |scenario| vec![scenario])
     }
+}
+
+/// Finds `value` in `names`. The error lists them.
+fn one_of(kind: &str, names: impl Iterator<Item = &'static str>, value: &str) -> Result<&'static str, String> {
+    let names: Vec<_> = names.collect();
+    let found = names.iter().copied().find(|name| *name == value);
+    found.ok_or_else(|| format!("unknown {kind} {value}; choose one of: {}", names.join(", ")))
 }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, advance, sleep};
 
 use crate::network::Direction;
 use crate::world::World;
-use crate::{chance, say};
+use crate::{random, trace};
 
 thread_local! {
     /// When the last suspension ended.
@@ -23,61 +23,61 @@ pub(crate) fn was_suspended(time: Instant) -> bool {
     SUSPENDED.get().is_some_and(|end| end > time) || simulation::was_frozen(time)
 }
 
-/// Lets something go wrong again and again for `duration`, on the way of `clients` and in the cluster. Some of it lasts
+/// Injects faults for `duration`, into the network of `clients` and into the cluster. Some faults last
 /// a little longer.
 pub async fn inject(world: &World, clients: &[String], duration: Duration) {
     let end = Instant::now() + duration;
-    // Each schedule has only some kinds of faults, which then meet more often than if there were all.
-    let mut kinds: Vec<_> = (0..KINDS).filter(|_| chance::happens(0.4)).collect();
-    kinds.push(chance::number(0..KINDS));
-    let pause = chance::millis(200..8000).as_millis() as u64;
+    // Each schedule has only some kinds of faults, so that these coincide more often.
+    let mut kinds: Vec<_> = (0..KINDS).filter(|_| random::happens(0.4)).collect();
+    kinds.push(random::number(0..KINDS));
+    let pause = random::millis(200..8000).as_millis() as u64;
     while Instant::now() < end {
-        sleep(chance::millis(20..pause)).await;
-        let kind = kinds[chance::number(0..kinds.len())];
-        one(world, &clients[chance::number(0..clients.len())], kind).await;
+        sleep(random::millis(20..pause)).await;
+        let kind = kinds[random::number(0..kinds.len())];
+        inject_one(world, &clients[random::number(0..clients.len())], kind).await;
     }
-    say!("no more faults");
+    trace!("no more faults");
 }
 
 /// The number of kinds of faults.
 const KINDS: usize = 17;
 
-async fn one(world: &World, client: &str, kind: usize) {
+async fn inject_one(world: &World, client: &str, kind: usize) {
     let cluster = &world.cluster;
-    let member = chance::number(0..cluster.members());
-    let duration = chance::millis(50..12_000);
+    let member = random::number(0..cluster.members());
+    let duration = random::millis(50..12_000);
     match kind {
         0 => cluster.freeze(member, duration),
         1 => cluster.kill(member, duration),
         2 => cluster.isolate(member, duration),
-        3 => cluster.lag(member, if chance::happens(0.5) { Duration::ZERO } else { chance::millis(1..500) }),
-        4 => cluster.slow(chance::millis(5..300), duration),
+        3 => cluster.lag(member, if random::happens(0.5) { Duration::ZERO } else { random::millis(1..500) }),
+        4 => cluster.slow(random::millis(5..300), duration),
         5 => cluster.reset(client, member),
         6 | 7 => {
             // The requests are executed, but their answers are lost or late.
             for member in 0..cluster.members() {
-                cluster.silence(client, member, Direction::ToClient, duration, chance::happens(0.5));
+                cluster.silence(client, member, Direction::ToClient, duration, random::happens(0.5));
             }
         }
-        8 => cluster.silence(client, member, Direction::ToMember, duration, chance::happens(0.5)),
+        8 => cluster.silence(client, member, Direction::ToMember, duration, random::happens(0.5)),
         9 => cluster.cut_off(client, duration),
-        10 => cluster.delay(client, member, chance::millis(5..3000), duration),
+        10 => cluster.delay(client, member, random::millis(5..3000), duration),
         11 => cluster.compact().await,
         12 => cluster.move_leader(),
         13 => cluster.fill(duration),
         14 => cluster.change_users(),
         15 => {
-            say!("the process of {client} is frozen for {duration:.1?}");
+            trace!("the process of {client} is frozen for {duration:.1?}");
             tokio::spawn(world.process(client).freeze(duration));
         }
         _ => {
-            say!("the machine of all clients is suspended for {duration:.1?}");
+            trace!("the machine of all clients is suspended for {duration:.1?}");
             suspend(duration).await;
         }
     }
 }
 
-/// Suspends the machine of all clients. Whoever calls this is the first to run afterwards.
+/// Suspends the machine of all clients. The caller is the first to run afterwards.
 pub(crate) async fn suspend(duration: Duration) {
     SUSPENDED.set(Some(Instant::now() + duration));
     let mut advance = pin!(advance(duration));

@@ -7,10 +7,10 @@ use http::{HeaderMap, HeaderValue, Response, StatusCode};
 use prost::Message;
 
 use crate::log;
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 
 /// The length of the header of each message.
-const PREFIX: usize = 5;
+const HEADER_BYTES: usize = 5;
 
 /// The messages that a client sends on one stream.
 pub(crate) struct Requests {
@@ -26,17 +26,17 @@ impl Requests {
     }
 
     /// The next message; None if the client has ended the stream, or the connection is lost.
-    pub(crate) async fn next<M: Message + Default>(&mut self) -> Option<Result<M, Refusal>> {
+    pub(crate) async fn next<M: Message + Default>(&mut self) -> Option<Result<M, RpcError>> {
         let bytes = self.bytes().await?;
-        Some(M::decode(bytes).map_err(|_| refusal::MALFORMED))
+        Some(M::decode(bytes).map_err(|_| rpc_error::MALFORMED))
     }
 
     async fn bytes(&mut self) -> Option<Bytes> {
         loop {
-            if let Some(length) = self.buffer.get(1..PREFIX) {
+            if let Some(length) = self.buffer.get(1..HEADER_BYTES) {
                 let length = u32::from_be_bytes(length.try_into().expect("four bytes")) as usize;
-                if self.buffer.len() >= PREFIX + length {
-                    self.buffer.advance(PREFIX);
+                if self.buffer.len() >= HEADER_BYTES + length {
+                    self.buffer.advance(HEADER_BYTES);
                     let message = self.buffer.split_to(length).freeze();
                     log::message(self.member, &format!("< {}", self.method), &message);
                     return Some(message);
@@ -51,33 +51,33 @@ impl Requests {
 }
 
 /// The messages that the server sends on one stream.
-pub(crate) struct Answers {
+pub(crate) struct Responses {
     member: usize,
     method: String,
     head: SendResponse<Bytes>,
     body: Option<SendStream<Bytes>>,
 }
 
-/// The client has gone.
+/// The client has disconnected.
 #[derive(Debug)]
-pub(crate) struct Gone;
+pub(crate) struct Disconnected;
 
-impl From<h2::Error> for Gone {
+impl From<h2::Error> for Disconnected {
     fn from(_: h2::Error) -> Self {
-        Gone
+        Disconnected
     }
 }
 
-impl Answers {
+impl Responses {
     pub(crate) fn new(member: usize, method: &str, head: SendResponse<Bytes>) -> Self {
         Self { member, method: method.to_owned(), head, body: None }
     }
 
     /// Sends a message, after the headers if it is the first.
-    pub(crate) fn send(&mut self, message: &impl Message) -> Result<(), Gone> {
+    pub(crate) fn send(&mut self, message: &impl Message) -> Result<(), Disconnected> {
         let encoded = message.encode_to_vec();
         log::message(self.member, &format!("> {}", self.method), &encoded);
-        let mut frame = BytesMut::with_capacity(PREFIX + encoded.len());
+        let mut frame = BytesMut::with_capacity(HEADER_BYTES + encoded.len());
         frame.extend_from_slice(&[0]);
         frame.extend_from_slice(&(encoded.len() as u32).to_be_bytes());
         frame.extend_from_slice(&encoded);
@@ -89,11 +89,11 @@ impl Answers {
     }
 
     /// Ends the stream. An error comes in the headers if nothing was sent before, as etcd does it without TLS.
-    pub(crate) fn finish(mut self, result: Result<(), Refusal>) -> Result<(), Gone> {
-        if let Err(refusal) = result {
-            log::message(self.member, &format!("> {}", self.method), refusal.text.as_bytes());
+    pub(crate) fn finish(mut self, result: Result<(), RpcError>) -> Result<(), Disconnected> {
+        if let Err(rpc_error) = result {
+            log::message(self.member, &format!("> {}", self.method), rpc_error.message.as_bytes());
         }
-        let status = Some(result.err().unwrap_or(Refusal { code: 0, text: "" }));
+        let status = Some(result.err().unwrap_or(RpcError { code: 0, message: "" }));
         match &mut self.body {
             Some(body) => body.send_trailers(status_headers(status))?,
             None => drop(self.head.send_response(headers(status), true)?),
@@ -102,7 +102,7 @@ impl Answers {
     }
 }
 
-fn headers(status: Option<Refusal>) -> Response<()> {
+fn headers(status: Option<RpcError>) -> Response<()> {
     let mut response = Response::new(());
     *response.status_mut() = StatusCode::OK;
     *response.headers_mut() = status_headers(status);
@@ -110,11 +110,11 @@ fn headers(status: Option<Refusal>) -> Response<()> {
     response
 }
 
-fn status_headers(status: Option<Refusal>) -> HeaderMap {
+fn status_headers(status: Option<RpcError>) -> HeaderMap {
     let mut headers = HeaderMap::new();
-    if let Some(Refusal { code, text }) = status {
+    if let Some(RpcError { code, message }) = status {
         headers.insert("grpc-status", HeaderValue::from(u16::from(code)));
-        headers.insert("grpc-message", HeaderValue::from_static(text));
+        headers.insert("grpc-message", HeaderValue::from_static(message));
     }
     headers
 }

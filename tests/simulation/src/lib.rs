@@ -4,16 +4,17 @@
 //!
 //! # Layout
 //! - `world`: one simulated world on a thread of its own; `command`: the command line
-//! - `machine`: the clock and the random numbers of the operating system; `chance`: the random numbers of the world
-//! - `network`: connections in memory; `balancer`: one address for several members; `faults`: what goes wrong, drawn from the seed
-//! - `cluster`, `store`, `users`: the model of etcd; `server`, `grpc`, `refusal`: its API
+//! - `machine`: the clock and the random numbers of the operating system; `random`: the random numbers of the world
+//! - `network`: connections in memory; `balancer`: one address for several members; `faults`: what goes wrong, drawn
+//!   from the seed
+//! - `cluster`, `store`, `users`: the model of etcd; `server`, `grpc`, `rpc_error`: its API
 //! - `conformance`, a file of the test harness: requests that the model and real servers must answer in the same way
-//! - `scenarios`: what runs in the world; `checks`: the promises that must hold
-//! - `log`: what happened, to compare two runs and to tell people
+//! - `scenarios`: what runs in the world; `checks`: the guarantees that must hold
+//! - `log`: what happened, to compare two runs and to print a schedule
+//! - `mutations`: deliberate bugs in the library, which the checks must find
 #![cfg(simulation)]
 
 mod balancer;
-pub mod chance;
 pub mod checks;
 mod cluster;
 pub mod command;
@@ -23,9 +24,10 @@ pub mod faults;
 mod grpc;
 pub mod log;
 mod machine;
-pub mod mistakes;
+pub mod mutations;
 mod network;
-mod refusal;
+pub mod random;
+mod rpc_error;
 pub mod scenarios;
 mod server;
 mod store;

@@ -1,7 +1,7 @@
-//! What happened in a simulated world, in order: a number that depends on every message, and words for people.
+//! The log of a simulated world: a checksum of all messages, and readable events.
 //!
-//! Two runs with one seed must have the same log. The words are kept only when a schedule is told, because most
-//! schedules hold.
+//! Two runs with one seed must have the same log. The events are kept only when a schedule is printed, because most
+//! schedules pass.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Arguments;
@@ -9,21 +9,21 @@ use std::fmt::Arguments;
 use crate::machine;
 
 thread_local! {
-    static SUM: Cell<u64> = const { Cell::new(0xcbf2_9ce4_8422_2325) };
+    static CHECKSUM: Cell<u64> = const { Cell::new(0xcbf2_9ce4_8422_2325) };
     static MESSAGES: Cell<u64> = const { Cell::new(0) };
     static REQUESTS: Cell<u64> = const { Cell::new(0) };
     static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
     static KEEPS_MESSAGES: Cell<bool> = const { Cell::new(false) };
 }
 
-/// How much of the log is kept as words.
+/// How much is recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Detail {
-    /// Only the sum.
+    /// Only the checksum.
     #[default]
-    Sum,
-    /// What people need to understand a schedule.
-    Story,
+    Checksum,
+    /// The events that are needed to understand a schedule.
+    Events,
     /// Also each message between the library and etcd.
     Messages,
 }
@@ -32,20 +32,20 @@ pub enum Detail {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Log {
     /// Depends on every message and when it was sent.
-    pub sum: u64,
+    pub checksum: u64,
     /// How many messages there were, in both directions.
     pub messages: u64,
-    /// The words, one event a line.
+    /// The events, one per line.
     pub lines: Vec<String>,
 }
 
 pub(crate) fn start(detail: Detail) {
-    LINES.set((detail != Detail::Sum).then(Vec::new));
+    LINES.set((detail != Detail::Checksum).then(Vec::new));
     KEEPS_MESSAGES.set(detail == Detail::Messages);
 }
 
 pub(crate) fn take() -> Log {
-    Log { sum: SUM.get(), messages: MESSAGES.get(), lines: LINES.take().unwrap_or_default() }
+    Log { checksum: CHECKSUM.get(), messages: MESSAGES.get(), lines: LINES.take().unwrap_or_default() }
 }
 
 /// The number of messages to and from etcd so far.
@@ -64,26 +64,26 @@ pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
         REQUESTS.set(REQUESTS.get() + 1);
     }
     let time = machine::nanos();
-    let fnv = |sum: u64, byte: &u8| (sum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    let sum = time.to_le_bytes().iter().chain(what.as_bytes()).chain(bytes).fold(SUM.get(), fnv);
-    SUM.set(sum);
+    let fnv = |checksum: u64, byte: &u8| (checksum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+    let checksum = time.to_le_bytes().iter().chain(what.as_bytes()).chain(bytes).fold(CHECKSUM.get(), fnv);
+    CHECKSUM.set(checksum);
     MESSAGES.set(MESSAGES.get() + 1);
     if KEEPS_MESSAGES.get() {
         event(format_args!("m{member} {what} {}", bytes.escape_ascii()));
     }
 }
 
-/// Records an event in words. Use [`say!`](crate::say).
-pub fn event(words: Arguments<'_>) {
+/// Records an event. Use [`trace!`](crate::say).
+pub fn event(arguments: Arguments<'_>) {
     LINES.with_borrow_mut(|lines| {
         if let Some(lines) = lines {
-            lines.push(format!("{:10.4} s  {words}", machine::nanos() as f64 / 1e9));
+            lines.push(format!("{:10.4} s  {arguments}", machine::nanos() as f64 / 1e9));
         }
     });
 }
 
-/// Records in words what happens in the simulated world.
+/// Records an event of the simulated world.
 #[macro_export]
-macro_rules! say {
-    ($($words:tt)*) => { $crate::log::event(format_args!($($words)*)) };
+macro_rules! trace {
+    ($($arguments:tt)*) => { $crate::log::event(format_args!($($arguments)*)) };
 }

@@ -19,26 +19,27 @@ const DATE: u64 = 1_800_000_000;
 thread_local! {
     static SIMULATES: Cell<bool> = const { Cell::new(false) };
     /// The time on the clock of the runtime when the simulation began.
-    static BEGAN: Cell<Option<Instant>> = const { Cell::new(None) };
+    static START: Cell<Option<Instant>> = const { Cell::new(None) };
     /// The simulated time that was read last, in nanoseconds.
     static LAST: Cell<u64> = const { Cell::new(0) };
     /// tokio reads the clock of the system while it reads its own.
     static IS_READING: Cell<bool> = const { Cell::new(false) };
     static RANDOM: Cell<u64> = const { Cell::new(0) };
     /// The state of the random numbers when the clock was started.
-    static COPIED: Cell<u64> = const { Cell::new(0) };
+    static INITIAL_RANDOM: Cell<u64> = const { Cell::new(0) };
 }
 
-/// From now on, this thread has the simulated clock, and random numbers that follow from `seed`. The thread must be new,
-/// because the standard library asks for random numbers once per thread.
+/// From now on, this thread has the simulated clock, and random numbers that follow from `seed`. The thread must be
+/// new, because the standard library asks for random numbers once per thread.
 pub(crate) fn replace(seed: u64) {
     SIMULATES.set(true);
     RANDOM.set(seed);
 }
 
-/// Lets the machine draw the random numbers again that it has drawn after its start, as a copy of a virtual machine does.
+/// Lets the machine draw the random numbers again that it has drawn after its start, as a copy of a virtual machine
+/// does.
 pub(crate) fn repeat_random() {
-    RANDOM.set(COPIED.get());
+    RANDOM.set(INITIAL_RANDOM.get());
 }
 
 /// Whether this thread simulates.
@@ -48,17 +49,17 @@ pub(crate) fn simulates() -> bool {
 
 /// Connects the clock with that of the current runtime.
 pub(crate) fn start_clock() {
-    BEGAN.set(Some(Instant::now()));
-    COPIED.set(RANDOM.get());
+    START.set(Some(Instant::now()));
+    INITIAL_RANDOM.set(RANDOM.get());
 }
 
 /// The nanoseconds since the simulation began.
 pub(crate) fn nanos() -> u64 {
-    if let Some(began) = BEGAN.get()
+    if let Some(start_time) = START.get()
         && !IS_READING.replace(true)
     {
         if Handle::try_current().is_ok() {
-            LAST.set((Instant::now() - began).as_nanos() as u64);
+            LAST.set((Instant::now() - start_time).as_nanos() as u64);
         }
         IS_READING.set(false);
     }
@@ -75,7 +76,7 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
     let (nanos, base) = (nanos(), if clock == libc::CLOCK_REALTIME { DATE } else { UPTIME });
     let shown =
         timespec { tv_sec: (base + nanos / 1_000_000_000) as libc::time_t, tv_nsec: (nanos % 1_000_000_000) as c_long };
-    // SAFETY: the caller's promise.
+    // SAFETY: guaranteed by the caller.
     unsafe { time.write(shown) };
     0
 }
@@ -87,10 +88,10 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c_uin
         // SAFETY: the arguments are those of the caller, for the same function.
         return unsafe { libc::syscall(libc::SYS_getrandom, buffer, length, flags) as ssize_t };
     }
-    // SAFETY: the caller's promise. Bytes have no invalid values.
+    // SAFETY: guaranteed by the caller. Bytes have no invalid values.
     let bytes = unsafe { slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
-    let mut random = fastrand::Rng::with_seed(RANDOM.get());
-    random.fill(bytes);
-    RANDOM.set(random.u64(..));
+    let mut rng = fastrand::Rng::with_seed(RANDOM.get());
+    rng.fill(bytes);
+    RANDOM.set(rng.u64(..));
     length as ssize_t
 }

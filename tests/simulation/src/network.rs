@@ -12,13 +12,13 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
-use crate::chance;
+use crate::random;
 
-/// How many bytes may be on their way in one direction before the sender waits.
-const MAX_ON_THE_WAY: usize = 1 << 20;
+/// How many bytes may be in transit in one direction before the sender waits.
+const MAX_IN_TRANSIT: usize = 1 << 20;
 
-/// How long a server needs to begin with a request.
-const TO_BEGIN: Duration = Duration::from_millis(1);
+/// How long a server needs to start processing a request.
+const DISPATCH_TIME: Duration = Duration::from_millis(1);
 
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -59,7 +59,7 @@ impl Path {
         locked(&self.state).delay = delay;
     }
 
-    /// Breaks all connections. What is on its way is lost.
+    /// Breaks all connections. What is in transit is lost.
     pub(crate) fn reset(&self) {
         for connection in std::mem::take(&mut locked(&self.state).connections) {
             if let Some(wire) = connection.upgrade() {
@@ -72,7 +72,7 @@ impl Path {
     pub(crate) async fn connect(self: &Arc<Self>) -> (End, End) {
         // The request to connect and the answer.
         for direction in [Direction::ToMember, Direction::ToClient] {
-            tokio::time::sleep(chance::millis(1..2) / 4).await;
+            tokio::time::sleep(random::millis(1..2) / 4).await;
             while let Some(end) = self.silent_until(direction) {
                 sleep_until(end).await;
             }
@@ -103,7 +103,7 @@ impl Paths {
     }
 }
 
-/// One connection: what is on its way in both directions.
+/// One connection: what is in transit in both directions.
 #[derive(Debug, Default)]
 struct Wire {
     lanes: [Lane; 2],
@@ -113,7 +113,7 @@ struct Wire {
 #[derive(Debug, Default)]
 struct Lane {
     /// The last part is empty if the sender has closed the stream.
-    on_the_way: VecDeque<(Instant, Vec<u8>)>,
+    in_transit: VecDeque<(Instant, Vec<u8>)>,
     bytes: usize,
     latest: Option<Instant>,
     /// When the receiver has read something last, and when that could have been read.
@@ -125,7 +125,7 @@ struct Lane {
 impl Lane {
     fn close(&mut self) {
         let at = self.latest.unwrap_or_else(Instant::now);
-        self.on_the_way.push_back((at, Vec::new()));
+        self.in_transit.push_back((at, Vec::new()));
         self.reader.take().into_iter().chain(self.writer.take()).for_each(Waker::wake);
     }
 }
@@ -183,23 +183,26 @@ impl AsyncRead for End {
                     return Poll::Ready(Err(reset()));
                 }
                 let lane = &mut wire.lanes[self.receives as usize];
-                let Some((at, _)) = lane.on_the_way.front() else {
+                let Some((at, _)) = lane.in_transit.front() else {
                     lane.reader = Some(cx.waker().clone());
                     return Poll::Pending;
                 };
-                // What was held back arrives in the order in which it was sent. So a server begins with a request before it
-                // learns that the client has given it up.
-                let begun = lane.read.filter(|(_, earlier)| *earlier + TO_BEGIN < *at).map(|(read, _)| read + TO_BEGIN);
+                // What was held back arrives in the order in which it was sent. So a server starts processing a request
+                // before it learns that the client has cancelled it.
+                let begun = lane
+                    .read
+                    .filter(|(_, earlier)| *earlier + DISPATCH_TIME < *at)
+                    .map(|(read, _)| read + DISPATCH_TIME);
                 let at = self.path.silent_until(self.receives).max(begun).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
-                    && let Some((at, mut bytes)) = lane.on_the_way.pop_front()
+                    && let Some((at, mut bytes)) = lane.in_transit.pop_front()
                 {
                     lane.read = Some((Instant::now(), at));
                     let taken = bytes.len().min(buffer.remaining());
                     buffer.put_slice(&bytes[..taken]);
                     lane.bytes -= taken;
                     if taken < bytes.len() || bytes.is_empty() {
-                        lane.on_the_way.push_front((at, bytes.split_off(taken)));
+                        lane.in_transit.push_front((at, bytes.split_off(taken)));
                     }
                     lane.writer.take().into_iter().for_each(Waker::wake);
                     return Poll::Ready(Ok(()));
@@ -222,15 +225,15 @@ impl AsyncWrite for End {
             return Poll::Ready(Err(reset()));
         }
         let lane = &mut wire.lanes[self.sends() as usize];
-        if lane.bytes > MAX_ON_THE_WAY {
+        if lane.bytes > MAX_IN_TRANSIT {
             lane.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        let at = Instant::now() + delay + chance::millis(1..4) / 8;
+        let at = Instant::now() + delay + random::millis(1..4) / 8;
         let at = lane.latest.map_or(at, |latest| latest.max(at));
         lane.latest = Some(at);
         lane.bytes += bytes.len();
-        lane.on_the_way.push_back((at, bytes.to_vec()));
+        lane.in_transit.push_back((at, bytes.to_vec()));
         lane.reader.take().into_iter().for_each(Waker::wake);
         Poll::Ready(Ok(bytes.len()))
     }

@@ -6,10 +6,10 @@ use crate::cluster::Settings;
 use crate::world::{Options, Report, run};
 
 mod addresses;
-mod calm;
 mod config;
 mod discovery;
 mod election;
+mod healthy;
 mod history;
 mod job;
 mod kv;
@@ -36,7 +36,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "lock", run: |options, settings| run(options, settings, lock::run) },
     Scenario { name: "shared", run: |options, settings| run(options, settings, shared::run) },
     Scenario { name: "job", run: |options, settings| run(options, settings, job::run) },
-    Scenario { name: "calm", run: |options, settings| run(options, settings, calm::run) },
+    Scenario { name: "healthy", run: |options, settings| run(options, settings, healthy::run) },
     Scenario { name: "loss", run: |options, settings| run(options, settings, loss::run) },
     Scenario { name: "late", run: |options, settings| run(options, settings, late::run) },
     Scenario { name: "kv", run: |options, settings| run(options, settings, kv::run) },
@@ -70,14 +70,14 @@ impl Scenario {
 
     /// Runs it once.
     pub fn run(self, options: &Options) -> Report {
-        let mut random = fastrand::Rng::with_seed(options.seed);
-        let mut settings = Settings { members: if random.bool() { 3 } else { 1 }, ..Settings::default() };
-        if random.bool() {
+        let mut rng = fastrand::Rng::with_seed(options.seed);
+        let mut settings = Settings { members: if rng.bool() { 3 } else { 1 }, ..Settings::default() };
+        if rng.bool() {
             // etcd's clocks may be a little faster.
             settings.second = Duration::from_millis(985);
         }
-        if random.bool() {
-            settings.token = Some(Duration::from_secs(random.u64(2..20)));
+        if rng.bool() {
+            settings.token = Some(Duration::from_secs(rng.u64(2..20)));
         }
         (self.run)(options, settings)
     }

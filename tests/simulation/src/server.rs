@@ -1,4 +1,4 @@
-//! One member's API: takes connections, and answers requests and streams from the cluster's store.
+//! One member's API: accepts connections, and serves requests and streams from the cluster's store.
 
 use bytes::Bytes;
 use etcd_client::proto::{
@@ -13,9 +13,9 @@ use h2::{RecvStream, server};
 use http::Request;
 
 use crate::cluster::Cluster;
-use crate::grpc::{Answers, Gone, Requests};
+use crate::grpc::{Disconnected, Requests, Responses};
 use crate::network::End;
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 use crate::store::Store;
 use crate::users::{Caller, KeyRange, Keys};
 
@@ -26,25 +26,25 @@ pub(crate) async fn serve(cluster: Cluster, member: usize, connection: End) {
     // The client may disappear at any time.
     let Ok(mut connection) = server::handshake(connection).await else { return };
     while let Some(Ok((request, head))) = connection.accept().await {
-        tokio::spawn(answer(Member { cluster: cluster.clone(), member, token: None }, request, head));
+        tokio::spawn(respond(Member { cluster: cluster.clone(), member, token: None }, request, head));
     }
 }
 
-async fn answer(member: Member, request: Request<RecvStream>, head: SendResponse<Bytes>) {
+async fn respond(member: Member, request: Request<RecvStream>, head: SendResponse<Bytes>) {
     let (head_of_request, body) = request.into_parts();
     let method = head_of_request.uri.path().rsplit('/').next().unwrap_or_default();
     let token = head_of_request.headers.get("token").and_then(|token| token.to_str().ok());
     let member = Member { token: token.map(str::to_owned), ..member };
     let requests = Requests::new(member.member, method, body);
-    let answers = Answers::new(member.member, method, head);
-    // Nobody is there to hear that the client has gone.
-    let _: Result<(), Gone> = match method {
+    let responses = Responses::new(member.member, method, head);
+    // If the client has disconnected, there is no one to report an error to.
+    let _: Result<(), Disconnected> = match method {
         _ if member.cluster.settings().is_learner && !matches!(method, "Status" | "Range") => {
-            answers.finish(Err(refusal::LEARNER))
+            responses.finish(Err(rpc_error::LEARNER))
         }
-        "Watch" => watch::serve(member, requests, answers).await,
-        "LeaseKeepAlive" => member.keep_alive(requests, answers).await,
-        method => member.answer_one(method, requests, answers).await,
+        "Watch" => watch::serve(member, requests, responses).await,
+        "LeaseKeepAlive" => member.keep_alive(requests, responses).await,
+        method => member.respond_unary(method, requests, responses).await,
     };
 }
 
@@ -58,80 +58,85 @@ struct Member {
 }
 
 impl Member {
-    async fn answer_one(&self, method: &str, mut requests: Requests, mut answers: Answers) -> Result<(), Gone> {
-        /// Takes the request, answers it with the expression, and adds the header.
-        macro_rules! answer {
-            ($request:ident: $Request:ty => $answer:expr) => {{
+    async fn respond_unary(
+        &self,
+        method: &str,
+        mut requests: Requests,
+        mut responses: Responses,
+    ) -> Result<(), Disconnected> {
+        /// Decodes the request, responds with the value of the expression, and adds the header.
+        macro_rules! respond {
+            ($request:ident: $Request:ty => $respond:expr) => {{
                 let Some(received) = requests.next::<$Request>().await else { return Ok(()) };
-                let answer = async {
+                let respond = async {
                     let $request = received?;
-                    let (revision, mut answer) = $answer?;
-                    answer.header = Some(self.cluster.header(self.member, revision));
-                    Ok(answer)
+                    let (revision, mut respond) = $respond?;
+                    respond.header = Some(self.cluster.header(self.member, revision));
+                    Ok(respond)
                 };
-                match answer.await {
-                    Ok(answer) => answers.send(&answer).map(|()| Ok(())),
-                    Err(refusal) => Ok(Err::<(), Refusal>(refusal)),
+                match respond.await {
+                    Ok(respond) => responses.send(&respond).map(|()| Ok(())),
+                    Err(rpc_error) => Ok(Err::<(), RpcError>(rpc_error)),
                 }
             }};
         }
         let result = match method {
-            "Range" => answer!(request: PbRangeRequest => self.range(&request).await),
-            "Put" => answer!(request: PbPutRequest => self.write(request.ranges(), |store| store.put(&request)).await),
-            "DeleteRange" => answer!(request: PbDeleteRequest => {
+            "Range" => respond!(request: PbRangeRequest => self.range(&request).await),
+            "Put" => respond!(request: PbPutRequest => self.write(request.ranges(), |store| store.put(&request)).await),
+            "DeleteRange" => respond!(request: PbDeleteRequest => {
                 self.change(request.ranges(), |store| Ok(store.delete(&request))).await
             }),
-            "Txn" => answer!(request: PbTxnRequest => self.txn(&request).await),
-            "Compact" => answer!(request: PbCompactionRequest => {
+            "Txn" => respond!(request: PbTxnRequest => self.txn(&request).await),
+            "Compact" => respond!(request: PbCompactionRequest => {
                 let compact = |store: &mut Store| store.compact(request.revision);
                 self.change(Vec::new(), |store| compact(store).map(|()| PbCompactionResponse::default())).await
             }),
-            "LeaseGrant" => answer!(request: PbLeaseGrantRequest => {
+            "LeaseGrant" => respond!(request: PbLeaseGrantRequest => {
                 let tick = self.cluster.tick();
                 self.write(Vec::new(), |store| store.grant(&request, tick)).await
             }),
-            "LeaseRevoke" => answer!(request: PbLeaseRevokeRequest => {
+            "LeaseRevoke" => respond!(request: PbLeaseRevokeRequest => {
                 let revoke = |store: &mut Store| store.revoke(request.id);
                 self.change(Vec::new(), |store| revoke(store).map(|()| PbLeaseRevokeResponse::default())).await
             }),
-            "LeaseTimeToLive" => answer!(request: PbLeaseTimeToLiveRequest => {
+            "LeaseTimeToLive" => respond!(request: PbLeaseTimeToLiveRequest => {
                 let tick = self.cluster.tick();
                 let revision = self.cluster.catch_up(self.member).await;
                 revision.map(|at| (at, self.cluster.store(|store| store.time_to_live(request.id, request.keys, tick))))
             }),
-            "LeaseLeases" => answer!(_request: PbLeaseLeasesRequest => {
+            "LeaseLeases" => respond!(_request: PbLeaseLeasesRequest => {
                 let revision = self.cluster.catch_up(self.member).await;
                 let ids: Vec<_> = self.cluster.store(|store| store.lease_ids().map(|id| PbLeaseStatus { id }).collect());
                 revision.map(|revision| (revision, PbLeaseLeasesResponse { header: None, leases: ids }))
             }),
-            "Authenticate" => answer!(request: PbAuthenticateRequest => {
+            "Authenticate" => respond!(request: PbAuthenticateRequest => {
                 let issued = self.cluster.authenticate(self.member, &request).await;
                 issued.map(|(revision, token)| (revision, PbAuthenticateResponse { header: None, token }))
             }),
-            "MemberList" => answer!(_request: PbMemberListRequest => {
+            "MemberList" => respond!(_request: PbMemberListRequest => {
                 let members = (0..self.cluster.members()).map(|member| PbMember {
                     id: member as u64 + 1,
                     name: format!("m{member}"),
                     ..Default::default()
                 });
                 let members = members.collect();
-                Ok::<_, Refusal>((0, PbMemberListResponse { header: None, members }))
+                Ok::<_, RpcError>((0, PbMemberListResponse { header: None, members }))
             }),
-            "Status" => answer!(_request: PbStatusRequest => {
-                Ok::<_, Refusal>((0, PbStatusResponse { version: "3.7.3".to_owned(), ..Default::default() }))
+            "Status" => respond!(_request: PbStatusRequest => {
+                Ok::<_, RpcError>((0, PbStatusResponse { version: "3.7.3".to_owned(), ..Default::default() }))
             }),
-            _ => Ok(Err(refusal::UNKNOWN_METHOD)),
+            _ => Ok(Err(rpc_error::UNKNOWN_METHOD)),
         };
-        answers.finish(result?)
+        responses.finish(result?)
     }
 
-    /// A change for which the caller needs rights to these keys. The token is checked when the request arrives, and the
-    /// rights when the change is committed.
+    /// A change for which the caller needs permission for these keys. The token is checked when the request arrives,
+    /// and the permissions when the change is committed.
     async fn change<T>(
         &self,
         keys: Vec<KeyRange>,
-        change: impl FnOnce(&mut Store) -> Result<T, Refusal>,
-    ) -> Result<(i64, T), Refusal> {
+        change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
+    ) -> Result<(i64, T), RpcError> {
         let caller = self.caller()?;
         let permitted = |store: &mut Store, _| self.cluster.permit(caller, &keys).and_then(|()| change(store));
         let (revision, result) = self.cluster.propose(self.member, permitted).await?;
@@ -142,20 +147,20 @@ impl Member {
     async fn write<T>(
         &self,
         keys: Vec<KeyRange>,
-        change: impl FnOnce(&mut Store) -> Result<T, Refusal>,
-    ) -> Result<(i64, T), Refusal> {
+        change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
+    ) -> Result<(i64, T), RpcError> {
         if self.cluster.is_full() {
-            return Err(refusal::NO_SPACE);
+            return Err(rpc_error::NO_SPACE);
         }
         self.change(keys, change).await
     }
 
-    fn caller(&self) -> Result<Caller, Refusal> {
+    fn caller(&self) -> Result<Caller, RpcError> {
         self.cluster.identify(self.member, self.token.as_deref())
     }
 
     /// The revision to read at: a serializable read takes what this member has applied.
-    async fn revision(&self, serializable: bool) -> Result<i64, Refusal> {
+    async fn revision(&self, serializable: bool) -> Result<i64, RpcError> {
         if serializable {
             Ok(*self.cluster.applied(self.member).borrow())
         } else {
@@ -163,19 +168,19 @@ impl Member {
         }
     }
 
-    async fn range(&self, request: &PbRangeRequest) -> Result<(i64, etcd_client::proto::PbRangeResponse), Refusal> {
+    async fn range(&self, request: &PbRangeRequest) -> Result<(i64, etcd_client::proto::PbRangeResponse), RpcError> {
         if self.cluster.settings().is_learner && !request.serializable {
-            return Err(refusal::LEARNER);
+            return Err(rpc_error::LEARNER);
         }
         if request.key.is_empty() {
-            return Err(refusal::EMPTY_KEY);
+            return Err(rpc_error::EMPTY_KEY);
         }
         let revision = self.revision(request.serializable).await?;
         self.cluster.permit(self.caller()?, &request.ranges())?;
         Ok((revision, self.cluster.store(|store| store.range(request, revision))?))
     }
 
-    async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), Refusal> {
+    async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), RpcError> {
         if Store::writes(request) {
             return self.write(request.ranges(), |store| store.txn(request, 0)).await;
         }
@@ -185,30 +190,30 @@ impl Member {
         Ok((revision, self.cluster.read_txn(request, revision)?))
     }
 
-    async fn keep_alive(&self, mut requests: Requests, mut answers: Answers) -> Result<(), Gone> {
+    async fn keep_alive(&self, mut requests: Requests, mut responses: Responses) -> Result<(), Disconnected> {
         let ended = loop {
             let request = tokio::select! {
                 biased;
-                () = self.cluster.without_leader(self.member) => break Err(refusal::NO_LEADER),
+                () = self.cluster.without_leader(self.member) => break Err(rpc_error::NO_LEADER),
                 request = requests.next::<PbLeaseKeepAliveRequest>() => request,
             };
             let id = match request {
                 None => break Ok(()),
-                Some(Err(refusal)) => break Err(refusal),
+                Some(Err(rpc_error)) => break Err(rpc_error),
                 Some(Ok(request)) => request.id,
             };
-            if let Err(refusal) = self.caller() {
-                break Err(refusal);
+            if let Err(rpc_error) = self.caller() {
+                break Err(rpc_error);
             }
             // Renewals need the leader, but no proposal.
             match self.cluster.renew(self.member, id).await {
                 Ok((revision, ttl)) => {
                     let header = Some(self.cluster.header(self.member, revision));
-                    answers.send(&PbLeaseKeepAliveResponse { header, id, ttl })?;
+                    responses.send(&PbLeaseKeepAliveResponse { header, id, ttl })?;
                 }
-                Err(refusal) => break Err(refusal),
+                Err(rpc_error) => break Err(rpc_error),
             }
         };
-        answers.finish(ended)
+        responses.finish(ended)
     }
 }

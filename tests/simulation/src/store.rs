@@ -6,7 +6,7 @@ use etcd_client::proto::{PbDeleteRequest, PbDeleteResponse, PbEvent, PbKeyValue,
 use etcd_client::proto::{PbRangeRequest, PbRangeResponse};
 
 use self::lease::Leases;
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 
 mod lease;
 mod txn;
@@ -53,14 +53,14 @@ impl Store {
         newest(self.keys.get(key)?, revision)
     }
 
-    /// Reads keys as they are at the revision `now`, which may be that of a transaction under way.
-    pub(crate) fn range(&self, request: &PbRangeRequest, now: i64) -> Result<PbRangeResponse, Refusal> {
+    /// Reads keys as they are at the revision `now`, which may be that of a transaction in progress.
+    pub(crate) fn range(&self, request: &PbRangeRequest, now: i64) -> Result<PbRangeResponse, RpcError> {
         let revision = if request.revision > 0 { request.revision } else { now };
         if revision > now {
-            return Err(refusal::FUTURE_REVISION);
+            return Err(rpc_error::FUTURE_REVISION);
         }
         if revision < self.compacted {
-            return Err(refusal::COMPACTED);
+            return Err(rpc_error::COMPACTED);
         }
         let mut kvs: Vec<_> = self.within(&request.key, &request.range_end, revision).collect();
         let count = kvs.len() as i64;
@@ -97,7 +97,8 @@ impl Store {
         keys.filter_map(move |(_, states)| newest(states, revision))
     }
 
-    /// Changes the store in one revision. `change` gets the number that this revision will have, and returns what it did.
+    /// Changes the store in one revision. `change` gets the number that this revision will have, and returns what it
+    /// did.
     fn commit<T>(&mut self, change: impl FnOnce(&mut Self, i64) -> T) -> T {
         let next = self.revision + 1;
         let result = change(self, next);
@@ -107,7 +108,7 @@ impl Store {
         result
     }
 
-    pub(crate) fn put(&mut self, request: &PbPutRequest) -> Result<PbPutResponse, Refusal> {
+    pub(crate) fn put(&mut self, request: &PbPutRequest) -> Result<PbPutResponse, RpcError> {
         self.check_put(request)?;
         Ok(self.commit(|store, revision| store.put_at(request, revision)))
     }
@@ -116,12 +117,12 @@ impl Store {
         self.commit(|store, revision| store.delete_at(request, revision))
     }
 
-    fn check_put(&self, request: &PbPutRequest) -> Result<(), Refusal> {
+    fn check_put(&self, request: &PbPutRequest) -> Result<(), RpcError> {
         if request.key.is_empty() {
-            return Err(refusal::EMPTY_KEY);
+            return Err(rpc_error::EMPTY_KEY);
         }
         if request.lease != 0 && !self.leases.contains(request.lease) {
-            return Err(refusal::LEASE_NOT_FOUND);
+            return Err(rpc_error::LEASE_NOT_FOUND);
         }
         Ok(())
     }
@@ -158,12 +159,12 @@ impl Store {
     }
 
     /// Forgets what was before `revision`.
-    pub(crate) fn compact(&mut self, revision: i64) -> Result<(), Refusal> {
+    pub(crate) fn compact(&mut self, revision: i64) -> Result<(), RpcError> {
         if revision <= self.compacted {
-            return Err(refusal::COMPACTED);
+            return Err(rpc_error::COMPACTED);
         }
         if revision > self.revision {
-            return Err(refusal::FUTURE_REVISION);
+            return Err(rpc_error::FUTURE_REVISION);
         }
         self.compacted = revision;
         self.history = self.history.split_off(&revision);

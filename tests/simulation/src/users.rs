@@ -1,6 +1,6 @@
 //! The user of the simulated world: what they may do, and their tokens. No I/O; the time is a parameter.
 //!
-//! Each member has its own tokens. It forgets one that nobody has used there for a while, and all when it restarts.
+//! Each member has its own tokens. It forgets one that was not used there for a while, and all when it restarts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,12 +10,12 @@ use etcd_client::proto::{
 };
 use tokio::time::Instant;
 
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 
 pub(crate) const NAME: &str = "worker";
 pub(crate) const PASSWORD: &str = "worker's secret";
 
-/// The tokens that one member knows, and until when if nobody uses them.
+/// The tokens that one member knows, and until when if they are not used.
 #[derive(Debug, Default)]
 pub(crate) struct Tokens(BTreeMap<u64, Instant>);
 
@@ -29,20 +29,20 @@ impl Tokens {
     }
 
     /// Uses a token, which then lives for `ttl`.
-    fn renew(&mut self, token: &str, now: Instant, ttl: Duration) -> Result<(), Refusal> {
+    fn renew(&mut self, token: &str, now: Instant, ttl: Duration) -> Result<(), RpcError> {
         let number = token.strip_prefix(NAME).and_then(|number| number.strip_prefix('.')?.parse().ok());
         let until = number.and_then(|number: u64| self.0.get_mut(&number)).filter(|until| **until > now);
-        *until.ok_or(refusal::INVALID_TOKEN)? = now + ttl;
+        *until.ok_or(rpc_error::INVALID_TOKEN)? = now + ttl;
         Ok(())
     }
 }
 
-/// The text of a token.
+/// The token as a string.
 pub(crate) fn token(number: u64) -> String {
     format!("{NAME}.{number}")
 }
 
-/// Who sends a request, and which version of the rights the member knew when it arrived.
+/// Who sends a request, and which version of the permissions the member knew when it arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
     has_token: bool,
@@ -52,11 +52,11 @@ pub(crate) struct Caller {
 /// What the user may do.
 #[derive(Debug)]
 pub(crate) struct Users {
-    /// How long a token lives that nobody uses. None: etcd has no users, and allows everything.
+    /// The TTL of an unused token. None: etcd has no users, and allows everything.
     ttl: Option<Duration>,
-    /// The user has all rights below this prefix.
+    /// The user has all permissions below this prefix.
     prefix: &'static str,
-    /// Changes with the rights.
+    /// Changes with the permissions.
     version: u64,
     pub(crate) issued: u64,
 }
@@ -66,14 +66,14 @@ impl Users {
         Self { ttl, prefix, version: 1, issued: 0 }
     }
 
-    pub(crate) fn ttl(&self) -> Result<Duration, Refusal> {
-        self.ttl.ok_or(refusal::AUTH_NOT_ENABLED)
+    pub(crate) fn ttl(&self) -> Result<Duration, RpcError> {
+        self.ttl.ok_or(rpc_error::AUTH_NOT_ENABLED)
     }
 
-    pub(crate) fn check_password(&self, request: &PbAuthenticateRequest) -> Result<(), Refusal> {
+    pub(crate) fn check_password(&self, request: &PbAuthenticateRequest) -> Result<(), RpcError> {
         self.ttl()?;
         let is_right = request.name == NAME && request.password == PASSWORD;
-        if is_right { Ok(()) } else { Err(refusal::WRONG_PASSWORD) }
+        if is_right { Ok(()) } else { Err(rpc_error::WRONG_PASSWORD) }
     }
 
     /// An operator changes something. Requests in flight are refused.
@@ -82,7 +82,7 @@ impl Users {
     }
 
     /// Who has sent a request with this token to the member with these `tokens`.
-    pub(crate) fn identify(&self, token: Option<&str>, tokens: &mut Tokens, now: Instant) -> Result<Caller, Refusal> {
+    pub(crate) fn identify(&self, token: Option<&str>, tokens: &mut Tokens, now: Instant) -> Result<Caller, RpcError> {
         if let (Some(ttl), Some(token)) = (self.ttl, token) {
             tokens.renew(token, now, ttl)?;
         }
@@ -90,17 +90,17 @@ impl Users {
     }
 
     /// Refuses a request for keys of which the user may not read or write one.
-    pub(crate) fn permit(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), Refusal> {
+    pub(crate) fn permit(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), RpcError> {
         let is_allowed = |range: &KeyRange| {
             let (KeyRange(key, end), prefix) = (range, self.prefix.as_bytes());
             key.starts_with(prefix) && (end.is_empty() || prefix.is_empty() || *end <= end_of(prefix) && *end != [0])
         };
         match () {
             () if self.ttl.is_none() || ranges.is_empty() => Ok(()),
-            () if !caller.has_token => Err(refusal::NO_USER),
-            () if caller.version != self.version => Err(refusal::OLD_RIGHTS),
+            () if !caller.has_token => Err(rpc_error::NO_USER),
+            () if caller.version != self.version => Err(rpc_error::OLD_AUTH_REVISION),
             () if ranges.iter().all(is_allowed) => Ok(()),
-            () => Err(refusal::PERMISSION_DENIED),
+            () => Err(rpc_error::PERMISSION_DENIED),
         }
     }
 }

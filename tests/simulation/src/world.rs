@@ -18,42 +18,42 @@ use crate::balancer::Balancers;
 use crate::cluster::{Cluster, Settings};
 use crate::log::{self, Detail, Log};
 use crate::network::locked;
-use crate::{chance, machine, say, server, users};
+use crate::{machine, random, server, trace, users};
 
 /// A scenario that takes longer in simulated time waits for something that never happens.
-const LONGEST: Duration = Duration::from_secs(3600);
+const MAX_DURATION: Duration = Duration::from_secs(3600);
 
 /// What a run depends on.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// All random numbers follow from it.
     pub seed: u64,
-    /// The mistake that the library makes; empty for none.
-    pub mistake: &'static str,
+    /// The mutation of the library that is switched on.
+    pub mutation: Option<&'static str>,
     /// What to record.
     pub detail: Detail,
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     /// What happened.
     pub log: Log,
-    /// The broken promise, if any.
-    pub broken: Option<String>,
+    /// The first violation of a guarantee, if any.
+    pub violation: Option<String>,
     /// How long it took in simulated time.
     pub duration: Duration,
 }
 
 thread_local! {
-    static BROKEN: RefCell<watch::Sender<Option<String>>> = RefCell::new(watch::Sender::new(None));
+    static VIOLATION: RefCell<watch::Sender<Option<String>>> = RefCell::new(watch::Sender::new(None));
 }
 
-/// Ends the run: the library has broken a promise.
-pub fn broken(promise: String) {
-    say!("BROKEN: {promise}");
-    BROKEN.with_borrow(|broken| {
-        broken.send_if_modified(|first| first.is_none() && first.replace(promise).is_none());
+/// Ends the run: the library has violated a guarantee.
+pub fn violated(violation: String) {
+    trace!("VIOLATION: {violation}");
+    VIOLATION.with_borrow(|sender| {
+        sender.send_if_modified(|first| first.is_none() && first.replace(violation).is_none());
     });
 }
 
@@ -67,7 +67,7 @@ pub struct World {
 }
 
 impl World {
-    /// The settings of the client `name`, which the words of a schedule and the faults of its network use.
+    /// The settings of the client `name`. The log and the network faults refer to it by this name.
     pub fn config(&self, name: &str) -> ClientConfig {
         self.with_user(self.config_without_user(name))
     }
@@ -88,7 +88,7 @@ impl World {
             loop {
                 match Client::connect(self.config(name)).await {
                     Ok(client) => return client,
-                    Err(error) => say!("{name} cannot connect: {error}"),
+                    Err(error) => trace!("{name} cannot connect: {error}"),
                 }
             }
         };
@@ -116,15 +116,15 @@ pub fn run<F: Future<Output = ()> + Send + 'static>(
     let run = thread::Builder::new().name("simulation".to_owned()).spawn(move || {
         machine::replace(options.seed);
         fastrand::seed(options.seed);
-        chance::replace(!options.seed);
+        random::replace(!options.seed);
         log::start(options.detail);
-        simulation::set_mistake(options.mistake);
-        live(options.seed, settings, scenario)
+        simulation::set_mutation(options.mutation);
+        run_on_this_thread(options.seed, settings, scenario)
     });
     run.expect("a thread").join().expect("panics are caught")
 }
 
-fn live<F: Future<Output = ()> + Send + 'static>(
+fn run_on_this_thread<F: Future<Output = ()> + Send + 'static>(
     seed: u64,
     settings: Settings,
     scenario: impl FnOnce(World) -> F,
@@ -141,36 +141,36 @@ fn live<F: Future<Output = ()> + Send + 'static>(
         let cluster = Cluster::start(settings);
         let balancers = Balancers::default();
         simulation::set_dial(Some(dial(cluster.clone(), balancers.clone())));
-        let mut broken = BROKEN.with_borrow(watch::Sender::subscribe);
-        // A task of its own: if it panics, what it had is dropped while everything else still runs.
+        let mut violation = VIOLATION.with_borrow(watch::Sender::subscribe);
+        // A task of its own: if it panics, its values are dropped while everything else still runs.
         let scenario = tokio::spawn(scenario(World { cluster, balancers, processes: Arc::default() }));
         tokio::select! {
             biased;
-            _ = broken.wait_for(Option::is_some) => {}
-            ended = timeout(LONGEST, scenario) => {
+            _ = violation.wait_for(Option::is_some) => {}
+            ended = timeout(MAX_DURATION, scenario) => {
                 if ended.is_err() {
-                    self::broken(format!("the scenario has not ended after {LONGEST:?}"));
+                    violated(format!("the scenario has not ended after {MAX_DURATION:?}"));
                 }
             }
         }
     });
     let duration = Duration::from_nanos(machine::nanos());
     let log = log::take();
-    let broken = BROKEN.with_borrow(|broken| broken.borrow().clone());
-    // The tasks end here. What they still say is no part of the run.
+    let violation = VIOLATION.with_borrow(|sender| sender.borrow().clone());
+    // The tasks end here. What they still log is not part of the run.
     drop(runtime);
     simulation::set_dial(None);
-    Report { log, broken, duration }
+    Report { log, violation, duration }
 }
 
-/// Records the message of a panic in a simulated world as a broken promise.
+/// Records the message of a panic in a simulated world as a violation.
 fn catch_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let usual = panic::take_hook();
+        let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| match machine::simulates() {
-            true => broken(format!("panic: {info}")),
-            false => usual(info),
+            true => violated(format!("panic: {info}")),
+            false => default_hook(info),
         }));
     });
 }

@@ -1,5 +1,5 @@
-//! The simulation's model of etcd and real servers answer the same requests in the same way. The other half of this test
-//! is `tests/simulation/tests/conforms.rs`.
+//! The simulation's model of etcd and real servers answer the same requests in the same way. The other half of this
+//! test is `tests/simulation/tests/simulation/conformance.rs`.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! A lock never has two owners, a reader beside a writer, or more holders than its limit. An owner knows that it has
-//! lost the lock before etcd gives it away.
+//! lost the lock before etcd deletes its key.
 
 use std::sync::{Arc, Mutex, Weak};
 
@@ -7,15 +7,15 @@ use gocore_etcd_core::{Leadership, Lock, Run};
 
 use crate::network::locked;
 use crate::store::DELETE;
-use crate::world::{World, broken};
+use crate::world::{World, violated};
 
-/// What has an owner.
+/// A lock, a leadership or a run of a job.
 pub trait Owned: Send + Sync {
     /// The key of the lock or election.
     fn key(&self) -> &str;
     /// The fencing token.
     fn token(&self) -> i64;
-    /// Whether the owner believes to own it.
+    /// Whether the owner believes that it owns it.
     fn is_owned(&self) -> bool;
 }
 
@@ -64,7 +64,7 @@ impl Owned for Run {
 /// With whom an owner may share its lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sharing {
-    /// With nobody.
+    /// With no one.
     Exclusive,
     /// With other readers.
     Reader,
@@ -79,11 +79,11 @@ struct Owner {
     token: i64,
     owned: Weak<dyn Owned>,
     /// Whether etcd has deleted its key, and may have another owner.
-    is_over: bool,
+    is_key_deleted: bool,
 }
 
 impl Owner {
-    fn believes(&self) -> bool {
+    fn is_still_held(&self) -> bool {
         self.owned.upgrade().is_some_and(|owned| owned.is_owned())
     }
 }
@@ -99,28 +99,32 @@ impl Exclusion {
         let owners = Arc::clone(&exclusion.0);
         world.cluster.observe(Box::new(move |event| {
             // The owner's key is deleted: from now on, etcd may have another owner.
-            let Some(gone) = event.prev_kv.as_ref().filter(|_| event.r#type == DELETE) else { return };
-            for owner in locked(&owners).iter_mut().filter(|owner| owner.token == gone.create_revision) {
-                owner.is_over = true;
-                if gone.key.starts_with(owner.key.as_bytes()) && owner.believes() {
+            let Some(deleted) = event.prev_kv.as_ref().filter(|_| event.r#type == DELETE) else { return };
+            for owner in locked(&owners).iter_mut().filter(|owner| owner.token == deleted.create_revision) {
+                owner.is_key_deleted = true;
+                if deleted.key.starts_with(owner.key.as_bytes()) && owner.is_still_held() {
                     let Owner { name, key, token, .. } = owner;
-                    broken(format!("{name} still believes to own {key} ({token}) when etcd gives it away"));
+                    violated(format!("{name} still believes that it owns {key} ({token}) when etcd deletes its key"));
                 }
             }
         }));
         exclusion
     }
 
-    /// Forgets an owner whose key somebody deletes by hand: no owner can know that in advance.
+    /// Forgets an owner whose key an operator deletes: no owner can know that in advance.
     pub fn forget(&self, owned: &impl Owned) {
         locked(&self.0).retain(|owner| owner.token != owned.token());
     }
 
-    /// Call this before the owner does something that only an owner may do. It does so if it believes to be the owner.
+    /// Call this before the owner does something that only an owner may do. It does so if it believes that it is the
+    /// owner.
     pub fn acts(&self, owned: &impl Owned) {
-        for owner in locked(&self.0).iter().filter(|owner| owner.is_over && owner.token == owned.token()) {
+        for owner in locked(&self.0).iter().filter(|owner| owner.is_key_deleted && owner.token == owned.token()) {
             if owned.is_owned() {
-                broken(format!("{} acts as the owner of {}, which etcd has given away", owner.name, owner.key));
+                violated(format!(
+                    "{} acts as the owner of {}, although etcd has deleted its key",
+                    owner.name, owner.key
+                ));
             }
         }
     }
@@ -134,27 +138,27 @@ impl Exclusion {
     pub fn shares(&self, name: &str, owned: &Arc<impl Owned + 'static>, sharing: Sharing) {
         let (key, token) = (owned.key().to_owned(), owned.token());
         if !owned.is_owned() {
-            broken(format!("{name} got {key} ({token}), but does not own it"));
+            violated(format!("{name} got {key} ({token}), but does not own it"));
         }
         let mut owners = locked(&self.0);
-        let holders = owners.iter().filter(|other| other.key == key && other.believes()).count() + 1;
+        let holders = owners.iter().filter(|other| other.key == key && other.is_still_held()).count() + 1;
         if matches!(sharing, Sharing::AtMost(limit) if holders > limit) {
-            broken(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
+            violated(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
         }
         let excludes = |other: &&Owner| other.key == key && [sharing, other.sharing].contains(&Sharing::Exclusive);
         for other in owners.iter().filter(excludes) {
-            if owned.is_owned() && other.believes() {
+            if owned.is_owned() && other.is_still_held() {
                 let Owner { name: first, token: its_token, sharing: its_sharing, .. } = other;
-                broken(format!(
+                violated(format!(
                     "{name} ({token}, {sharing:?}) and {first} ({its_token}, {its_sharing:?}) both own {key}"
                 ));
             }
             if other.token >= token {
-                broken(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
+                violated(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
             }
         }
         owners.retain(|owner| owner.owned.strong_count() > 0 || owner.key == key);
         let weak: Weak<dyn Owned> = Arc::downgrade(owned) as Weak<dyn Owned>;
-        owners.push(Owner { sharing, name: name.to_owned(), key, token, owned: weak, is_over: false });
+        owners.push(Owner { sharing, name: name.to_owned(), key, token, owned: weak, is_key_deleted: false });
     }
 }

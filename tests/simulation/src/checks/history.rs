@@ -8,14 +8,14 @@ use tokio::time::Instant;
 
 use crate::network::locked;
 use crate::store::PUT;
-use crate::world::{World, broken};
+use crate::world::{World, violated};
 
 type State = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// A revision, the key that it changed, and the value unless it was deleted.
 type Recorded = (i64, Vec<u8>, Option<Vec<u8>>);
 
-/// Every change since the world began.
+/// Every change since the start of the simulation.
 #[derive(Clone, Default)]
 pub struct History(Arc<Mutex<Vec<(Recorded, Instant)>>>);
 
@@ -94,7 +94,7 @@ impl Watched {
                 self.state = kvs.into_iter().map(|KeyValue { key, value, .. }| (key, value)).collect();
                 self.seen = revision;
                 if self.state != self.history.state(&self.prefix, revision) {
-                    broken(format!("{} got a snapshot that etcd never had, at {revision}", self.name));
+                    violated(format!("{} got a snapshot that etcd never had, at {revision}", self.name));
                 }
             }
             WatchUpdate::Changes { revision, changes, coalesced } => self.changes(revision, changes, coalesced),
@@ -104,9 +104,9 @@ impl Watched {
 
     fn changes(&mut self, revision: i64, changes: Vec<Change>, coalesced: bool) {
         if revision <= self.seen {
-            return broken(format!("{} was told again of revision {revision}, after {}", self.name, self.seen));
+            return violated(format!("{} reported revision {revision} again, after {}", self.name, self.seen));
         }
-        let mut told: Vec<_> = changes
+        let mut reported: Vec<_> = changes
             .into_iter()
             .filter_map(|change| match change {
                 Change::Put(kv) | Change::PutWithPrev { kv, .. } => Some((kv.mod_revision, kv.key, Some(kv.value))),
@@ -116,18 +116,18 @@ impl Watched {
                 _ => None,
             })
             .collect();
-        told.sort();
-        let mut real = self.history.changes(&self.prefix, self.seen, revision);
-        real.sort();
-        if !coalesced && told != real {
+        reported.sort();
+        let mut actual = self.history.changes(&self.prefix, self.seen, revision);
+        actual.sort();
+        if !coalesced && reported != actual {
             let revisions = |changes: &[Recorded]| changes.iter().map(|(at, ..)| *at).collect::<Vec<_>>();
-            let (told, real) = (revisions(&told), revisions(&real));
-            return broken(format!(
-                "{} was told of the revisions {told:?} after {}, not of {real:?}",
+            let (reported, actual) = (revisions(&reported), revisions(&actual));
+            return violated(format!(
+                "{} reported the revisions {reported:?} after {}, instead of {actual:?}",
                 self.name, self.seen
             ));
         }
-        for (_, key, value) in told {
+        for (_, key, value) in reported {
             match value {
                 Some(value) => drop(self.state.insert(key, value)),
                 None => drop(self.state.remove(&key)),
@@ -136,14 +136,14 @@ impl Watched {
         self.seen = revision;
     }
 
-    /// Checks at the end, when etcd has been well for a while, that the watch has reported everything.
+    /// Checks at the end, when etcd has been healthy for a while, that the watch has reported everything.
     pub fn end(&self) {
         let now = self.history.state(&self.prefix, i64::MAX);
         if self.state != now {
             let differ = |(key, value): &(&Vec<u8>, &Vec<u8>)| self.state.get(*key) != Some(*value);
             let differing =
                 now.iter().filter(differ).count() + self.state.keys().filter(|key| !now.contains_key(*key)).count();
-            broken(format!(
+            violated(format!(
                 "{} missed the newest change of {differing} keys; it saw revision {}",
                 self.name, self.seen
             ));

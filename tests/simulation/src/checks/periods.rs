@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use gocore_etcd_core::Run;
 
 use crate::network::locked;
-use crate::world::broken;
+use crate::world::violated;
 
 struct LastRun {
     due: SystemTime,
@@ -25,10 +25,10 @@ impl Periods {
         let started = LastRun { due: run.due(), token: run.token(), has_succeeded: false };
         let Some(last) = locked(&self.0).insert(run.key().to_owned(), started) else { return };
         if run.due() < last.due {
-            broken(format!("{name} starts a period of {} after a later one", run.key()));
+            violated(format!("{name} starts a period of {} after a later one", run.key()));
         }
         if run.due() == last.due && (!is_retried || last.has_succeeded) {
-            broken(format!("{name} starts a period of {} a second time", run.key()));
+            violated(format!("{name} starts a period of {} a second time", run.key()));
         }
     }
 
@@ -37,7 +37,7 @@ impl Periods {
         match locked(&self.0).get_mut(run.key()) {
             Some(last) if last.token == run.token() => last.has_succeeded = true,
             Some(last) if last.due == run.due() => {
-                broken(format!("a period of {} was started again, although {name} has finished it", run.key()));
+                violated(format!("a period of {} was started again, although {name} has finished it", run.key()));
             }
             _ => {}
         }

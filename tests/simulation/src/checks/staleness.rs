@@ -1,4 +1,4 @@
-//! What a client says about the age of a watch is true within its stated delay.
+//! The age that a client reports for a watch is correct within its stated delay.
 
 use std::time::Duration;
 
@@ -7,17 +7,17 @@ use tokio::time::Instant;
 
 use super::history::History;
 use crate::faults::was_suspended;
-use crate::world::broken;
+use crate::world::violated;
 
 /// How long a watch may be `current` after etcd has fallen silent: `docs/monitoring.md`.
 pub const SILENCE: Duration = Duration::from_secs(6);
 
-/// What a client cannot notice: its member is cut off from the leader and has not ended the stream yet (6 s), applies changes
-/// late (0.5 s), or its messages take long (3 s).
+/// What a client cannot notice: its member is cut off from the leader and has not ended the stream yet (6 s), applies
+/// changes late (0.5 s), or its messages take long (3 s).
 pub const UNNOTICED: Duration = Duration::from_millis(9500);
 
-/// How long a change is on its way while nothing is wrong.
-pub const ON_THE_WAY: Duration = Duration::from_millis(100);
+/// How long a change is in transit without faults.
+pub const TRANSIT_TIME: Duration = Duration::from_millis(100);
 
 /// Compares the status of one watch with the changes that its consumer lacks.
 pub struct Staleness {
@@ -36,12 +36,13 @@ impl Staleness {
         Self { name: name.to_owned(), prefix: prefix.to_owned(), history: history.clone(), unnoticed, wrong: None }
     }
 
-    /// Call this often. The consumer has taken all updates, and has the state of the revision `seen`, or none if that is 0.
+    /// Call this often. The consumer has taken all updates, and has the state of the revision `seen`, or none if that
+    /// is 0.
     pub fn check(&mut self, status: &HoldingStatus, seen: i64) {
         let (name, is_current) = (&self.name, status.state == "current");
         let age = Duration::from_secs_f64(status.age_seconds.unwrap_or_default());
         if is_current && (seen == 0 || !age.is_zero()) {
-            return broken(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
+            return violated(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
         }
         let missed = self.history.next_change(&self.prefix, seen).filter(|at| seen > 0 && !was_suspended(*at));
         self.wrong = self.wrong.filter(|(revision, _)| is_current && missed.is_some() && *revision == seen);
@@ -49,10 +50,13 @@ impl Staleness {
         if is_current {
             let (_, since) = *self.wrong.get_or_insert((seen, Instant::now()));
             if since.elapsed() > SILENCE + self.unnoticed {
-                broken(format!("{name} has been current for {:.1?} without the change after {seen}", since.elapsed()));
+                violated(format!(
+                    "{name} has been current for {:.1?} without the change after {seen}",
+                    since.elapsed()
+                ));
             }
         } else if missed > age + self.unnoticed {
-            broken(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
+            violated(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
         }
     }
 }

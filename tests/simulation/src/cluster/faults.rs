@@ -5,14 +5,14 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, Term};
-use crate::chance;
 use crate::network::{Direction, locked};
-use crate::say;
+use crate::random;
+use crate::trace;
 
 impl Cluster {
     /// Stops a member without closing its connections. Afterwards, it executes what it had received.
     pub(crate) fn freeze(&self, member: usize, duration: Duration) {
-        say!("member {member} freezes for {duration:.1?}");
+        trace!("member {member} freezes for {duration:.1?}");
         let end = Instant::now() + duration;
         locked(&self.0.members[member].state).frozen_until = Some(end);
         for path in self.0.members[member].paths.all() {
@@ -24,14 +24,14 @@ impl Cluster {
 
     /// Freezes a member, which also refuses new connections, as if its port had been closed.
     pub(crate) fn freeze_and_refuse(&self, member: usize, duration: Duration) {
-        say!("member {member} refuses new connections");
+        trace!("member {member} refuses new connections");
         locked(&self.0.members[member].state).down_until = Some(Instant::now() + duration);
         self.freeze(member, duration);
     }
 
-    /// Ends a member, which starts again later.
+    /// Kills a member, which restarts later.
     pub(crate) fn kill(&self, member: usize, duration: Duration) {
-        say!("member {member} is killed, and starts again after {duration:.1?}");
+        trace!("member {member} is killed, and starts again after {duration:.1?}");
         let end = Instant::now() + duration;
         let mut state = locked(&self.0.members[member].state);
         state.down_until = Some(end);
@@ -43,7 +43,7 @@ impl Cluster {
 
     /// Cuts a member off from the others. Clients still reach it.
     pub(crate) fn isolate(&self, member: usize, duration: Duration) {
-        say!("member {member} is cut off from the others for {duration:.1?}");
+        trace!("member {member} is cut off from the others for {duration:.1?}");
         self.isolate_until(member, Instant::now() + duration);
     }
 
@@ -58,31 +58,31 @@ impl Cluster {
 
     /// Makes a member apply changes later.
     pub(crate) fn lag(&self, member: usize, lag: Duration) {
-        say!("member {member} applies changes after {lag:.1?}");
+        trace!("member {member} applies changes after {lag:.1?}");
         locked(&self.0.members[member].state).lag = lag;
     }
 
     /// Makes each write take longer, for a while.
     pub(crate) fn slow(&self, write: Duration, duration: Duration) {
-        say!("each write takes {write:.1?} for {duration:.1?}");
+        trace!("each write takes {write:.1?} for {duration:.1?}");
         *locked(&self.0.write) = write;
         let cluster = self.clone();
         tokio::spawn(async move {
             sleep(duration).await;
             *locked(&cluster.0.write) = cluster.0.settings.write;
-            say!("writes are fast again");
+            trace!("writes are fast again");
         });
     }
 
     /// Refuses writes for a while, because the store is full.
     pub(crate) fn fill(&self, duration: Duration) {
-        say!("the store is full for {duration:.1?}");
+        trace!("the store is full for {duration:.1?}");
         *locked(&self.0.is_full) = true;
         let cluster = self.clone();
         tokio::spawn(async move {
             sleep(duration).await;
             *locked(&cluster.0.is_full) = false;
-            say!("the store has space again");
+            trace!("the store has space again");
         });
     }
 
@@ -90,9 +90,9 @@ impl Cluster {
         *locked(&self.0.is_full)
     }
 
-    /// Breaks the connections between a client and a member. What is on its way is lost, answers too.
+    /// Breaks the connections between a client and a member. Requests and responses in transit are lost.
     pub(crate) fn reset(&self, client: &str, member: usize) {
-        say!("the connections of {client} to member {member} are reset");
+        trace!("the connections of {client} to member {member} are reset");
         self.0.members[member].paths.to(client).reset();
     }
 
@@ -100,7 +100,7 @@ impl Cluster {
     pub(crate) fn silence(&self, client: &str, member: usize, direction: Direction, duration: Duration, breaks: bool) {
         let receiver = if direction == Direction::ToMember { "the member" } else { "the client" };
         let end = if breaks { "; then the connections break" } else { "" };
-        say!("between {client} and member {member}, nothing arrives at {receiver} for {duration:.1?}{end}");
+        trace!("between {client} and member {member}, nothing arrives at {receiver} for {duration:.1?}{end}");
         let path = self.0.members[member].paths.to(client);
         path.silence(direction, Instant::now() + duration);
         if breaks {
@@ -113,7 +113,7 @@ impl Cluster {
 
     /// Cuts a client off from every member.
     pub(crate) fn cut_off(&self, client: &str, duration: Duration) {
-        say!("{client} reaches no member for {duration:.1?}");
+        trace!("{client} reaches no member for {duration:.1?}");
         for member in &self.0.members {
             let (path, end) = (member.paths.to(client), Instant::now() + duration);
             path.silence(Direction::ToMember, end);
@@ -123,7 +123,7 @@ impl Cluster {
 
     /// Makes all messages between a client and a member take longer, for a while.
     pub(crate) fn delay(&self, client: &str, member: usize, delay: Duration, duration: Duration) {
-        say!("messages between {client} and member {member} take {delay:.1?} for {duration:.1?}");
+        trace!("messages between {client} and member {member} take {delay:.1?} for {duration:.1?}");
         let path = self.0.members[member].paths.to(client);
         path.slow(delay);
         tokio::spawn(async move {
@@ -140,15 +140,15 @@ impl Cluster {
         sleep(Duration::from_millis(2)).await;
         // Refused if nothing has changed since the last time.
         if self.commit(|store, _| store.compact(revision)).1.is_ok() {
-            say!("etcd is compacted at revision {revision}");
+            trace!("etcd is compacted at revision {revision}");
         }
     }
 
     /// Moves the leadership to another member, as an operator does.
     pub(crate) fn move_leader(&self) {
-        let able = self.reachable();
-        if 2 * able.len() > self.members() {
-            self.lead(Some(able[chance::number(0..able.len())]));
+        let reachable = self.reachable();
+        if 2 * reachable.len() > self.members() {
+            self.lead(Some(reachable[random::number(0..reachable.len())]));
         }
     }
 
@@ -159,28 +159,28 @@ impl Cluster {
     /// Elects another leader if the current one cannot reach the others.
     async fn elect_if_needed(self) {
         let Term { number, leader } = *self.0.term.borrow();
-        let able = self.reachable();
-        if leader.is_none_or(|leader| able.contains(&leader) && 2 * able.len() > self.members()) {
+        let reachable = self.reachable();
+        if leader.is_none_or(|leader| reachable.contains(&leader) && 2 * reachable.len() > self.members()) {
             return;
         }
-        sleep(chance::millis(1000..2000)).await;
+        sleep(random::millis(1000..2000)).await;
         if self.0.term.borrow().number != number {
             return;
         }
         self.lead(None);
         loop {
-            sleep(chance::millis(20..1000)).await;
-            let able = self.reachable();
-            if 2 * able.len() > self.members() {
-                return self.lead(Some(able[chance::number(0..able.len())]));
+            sleep(random::millis(20..1000)).await;
+            let reachable = self.reachable();
+            if 2 * reachable.len() > self.members() {
+                return self.lead(Some(reachable[random::number(0..reachable.len())]));
             }
         }
     }
 
     fn lead(&self, leader: Option<usize>) {
         match leader {
-            Some(member) => say!("member {member} is the leader"),
-            None => say!("etcd has no leader"),
+            Some(member) => trace!("member {member} is the leader"),
+            None => trace!("etcd has no leader"),
         }
         if leader.is_some() {
             self.commit(|store, tick| store.extend_leases(tick));

@@ -5,12 +5,12 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::{Cluster, Member};
 use crate::network::locked;
-use crate::refusal::Refusal;
-use crate::say;
+use crate::rpc_error::RpcError;
+use crate::trace;
 use crate::users::{self, Caller, KeyRange};
 
 /// How long a member needs to check a password.
-const CHECK: Duration = Duration::from_millis(10);
+const PASSWORD_CHECK_TIME: Duration = Duration::from_millis(10);
 
 impl Cluster {
     pub(crate) fn has_users(&self) -> bool {
@@ -22,9 +22,9 @@ impl Cluster {
         &self,
         member: usize,
         request: &PbAuthenticateRequest,
-    ) -> Result<(i64, String), Refusal> {
+    ) -> Result<(i64, String), RpcError> {
         let ttl = locked(&self.0.users).ttl()?;
-        sleep(CHECK).await;
+        sleep(PASSWORD_CHECK_TIME).await;
         locked(&self.0.users).check_password(request)?;
         let issue = |_: &mut _, _| {
             let users = &mut locked(&self.0.users);
@@ -55,19 +55,19 @@ impl Cluster {
     }
 
     /// Who sends a request with this token to `member`.
-    pub(crate) fn identify(&self, member: usize, token: Option<&str>) -> Result<Caller, Refusal> {
+    pub(crate) fn identify(&self, member: usize, token: Option<&str>) -> Result<Caller, RpcError> {
         let tokens = &mut locked(&self.0.members[member].state).tokens;
         locked(&self.0.users).identify(token, tokens, Instant::now())
     }
 
-    /// Refuses a request for keys for which the caller has no rights.
-    pub(crate) fn permit(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), Refusal> {
+    /// Refuses a request for keys for which the caller has no permission.
+    pub(crate) fn permit(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), RpcError> {
         locked(&self.0.users).permit(caller, keys)
     }
 
-    /// An operator changes the rights of users. This ends their tokens, and requests in flight are refused.
+    /// An operator changes the permissions of users. This invalidates their tokens, and requests in flight are refused.
     pub(crate) fn change_users(&self) {
-        say!("an operator changes the rights of the users, whose tokens end");
+        trace!("an operator changes the permissions of the users, which invalidates their tokens");
         locked(&self.0.users).change();
         for member in &self.0.members {
             locked(&member.state).tokens.forget();

@@ -1,5 +1,5 @@
-//! Addresses that do not always reach a working member of our cluster: a load balancer with a member that fails, a learner
-//! or a stray cluster behind it, and a named member that comes back as its own cluster.
+//! Addresses that do not always reach a working member of our cluster: a load balancer with a member that fails, a
+//! learner or a stray cluster behind it, and a named member that comes back as its own cluster.
 
 use std::time::Duration;
 
@@ -8,17 +8,17 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::balancer::Backend;
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::cluster::{Cluster, Settings};
 use crate::store::Store;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 const CLIENTS: [&str; 2] = ["balanced", "named"];
 /// The stray cluster has more revisions than ours ever gets.
 const STRAY_REVISIONS: i64 = 1000;
 /// How soon a watch reports a change. Each connection to a frozen member costs it several seconds.
-const REPORTED: Duration = Duration::from_secs(90);
+const MAX_WATCH_DELAY: Duration = Duration::from_secs(90);
 
 /// One member is bad at a time. Locks and instances with the default TTL stay, and the stray cluster is never used.
 pub(super) async fn run(world: World) {
@@ -26,20 +26,20 @@ pub(super) async fn run(world: World) {
         |members: &[usize]| members.iter().map(|member| (world.cluster.clone(), *member)).collect::<Vec<Backend>>();
     let settings = Settings { members: 1, ..world.cluster.settings().clone() };
     let learner = Cluster::start(Settings { is_learner: true, ..settings.clone() });
-    let stray = Cluster::start(Settings { id: 2, token: settings.token.filter(|_| chance::happens(0.5)), ..settings });
+    let stray = Cluster::start(Settings { id: 2, token: settings.token.filter(|_| random::happens(0.5)), ..settings });
     while stray.change("news/", 0, false) < STRAY_REVISIONS {}
     let with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
 
     // Nothing protects a client that starts behind one address with a stray member. Named members outvote it.
-    world.balancers.set("lb", if chance::happens(0.5) { with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
-    world.balancers.set("m0", if chance::happens(0.5) { with(&stray, &[]) } else { ours(&[0]) });
+    world.balancers.set("lb", if random::happens(0.5) { with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
+    world.balancers.set("m0", if random::happens(0.5) { with(&stray, &[]) } else { ours(&[0]) });
     let configs = [world.with_user(ClientConfig::new(["lb.balanced:2379"])), world.config("named")];
     let (mut held, mut running) = (Vec::new(), JoinSet::new());
     for (name, config) in CLIENTS.into_iter().zip(configs) {
-        let client = Client::connect(config).await.expect("most members are well");
-        let lock = client.lock(name, Duration::ZERO).await.expect("most members are well");
+        let client = Client::connect(config).await.expect("most members are healthy");
+        let lock = client.lock(name, Duration::ZERO).await.expect("most members are healthy");
         let instance = client.register(Descriptor::new("api", name, "10.0.0.5:80"), Duration::ZERO).await;
-        let instance = instance.expect("most members are well");
+        let instance = instance.expect("most members are healthy");
         running.spawn(call(client.clone(), name));
         running.spawn(follow(world.clone(), client.clone(), name));
         held.push((name, instance.lease_id(), instance, lock, client));
@@ -50,15 +50,15 @@ pub(super) async fn run(world: World) {
         world.balancers.set("m0", ours(&[0]));
         reset(&learner, 0);
         reset(&stray, 0);
-        sleep(Duration::from_secs(15) + chance::millis(1..5000)).await;
-        let (member, duration) = (chance::number(0..3), chance::millis(10_000..60_000));
-        match chance::number(0..5) {
+        sleep(Duration::from_secs(15) + random::millis(1..5000)).await;
+        let (member, duration) = (random::number(0..3), random::millis(10_000..60_000));
+        match random::number(0..5) {
             0 => world.cluster.freeze(member, duration),
             1 => world.cluster.kill(member, duration),
             2 => world.cluster.isolate(member, duration),
             kind => {
                 let bad = if kind == 3 { &learner } else { &stray };
-                say!("{} takes the place of member 0 for {duration:.1?}", bad.describe(0));
+                trace!("{} takes the place of member 0 for {duration:.1?}", bad.describe(0));
                 world.balancers.set("lb", with(bad, &[1, 2]));
                 world.balancers.set("m0", with(bad, &[]));
                 reset(&world.cluster, 0);
@@ -67,22 +67,24 @@ pub(super) async fn run(world: World) {
         sleep(duration).await;
         for (name, lease, instance, lock, _) in &held {
             if !lock.is_held() || instance.lease_id() != *lease {
-                broken(format!("the client {name} has lost its lock or its instance, although two members were well"));
+                violated(format!(
+                    "the client {name} has lost its lock or its instance, although two members were healthy"
+                ));
             }
         }
         if stray.store(|store| store.revision() > STRAY_REVISIONS || Store::lease_ids(store).count() > 0) {
-            broken("a client has written to the stray cluster".to_owned());
+            violated("a client has written to the stray cluster".to_owned());
         }
     }
     running.shutdown().await;
     world.balancers.set("lb", ours(&[0, 1, 2]));
     for (.., client) in held {
-        client.close().await.unwrap_or_else(|error| say!("{error}"));
+        client.close().await.unwrap_or_else(|error| trace!("{error}"));
     }
     // Members that were frozen may still have a write.
     sleep(Duration::from_secs(10)).await;
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 fn reset(cluster: &Cluster, member: usize) {
@@ -96,10 +98,10 @@ async fn call(client: Client, name: &'static str) {
         for result in [read, client.kv().put("k", "v").await] {
             match result {
                 Ok(revision) => check_revision(name, revision),
-                Err(error) => say!("{name}: {error}"),
+                Err(error) => trace!("{name}: {error}"),
             }
         }
-        sleep(chance::millis(500..20_000)).await;
+        sleep(random::millis(500..20_000)).await;
     }
 }
 
@@ -107,7 +109,7 @@ async fn call(client: Client, name: &'static str) {
 async fn follow(world: World, client: Client, name: &'static str) {
     let mut watch = client.kv().watch(Range::prefix("news/")).expect("the client is open");
     loop {
-        sleep(chance::millis(2000..10_000)).await;
+        sleep(random::millis(2000..10_000)).await;
         let revision = world.cluster.change("news/", 0, false);
         let reported = async {
             loop {
@@ -121,14 +123,16 @@ async fn follow(world: World, client: Client, name: &'static str) {
                 }
             }
         };
-        if timeout(REPORTED, reported).await.is_err() {
-            broken(format!("the watch of {name} reports no change for {REPORTED:?}, although two members are well"));
+        if timeout(MAX_WATCH_DELAY, reported).await.is_err() {
+            violated(format!(
+                "the watch of {name} reports no change for {MAX_WATCH_DELAY:?}, although two members are healthy"
+            ));
         }
     }
 }
 
 fn check_revision(name: &str, revision: i64) {
     if revision >= STRAY_REVISIONS {
-        broken(format!("the client {name} has returned an answer of the stray cluster"));
+        violated(format!("the client {name} has returned an answer of the stray cluster"));
     }
 }

@@ -7,20 +7,20 @@ use gocore_etcd_core::{Document, ErrorKind};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::limits::within;
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, faults, say};
+use crate::checks::leftovers;
+use crate::checks::timeouts::within;
+use crate::world::{World, violated};
+use crate::{faults, random, trace};
 
 const NAME: &str = "app";
-const REQUEST: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Clients that load, watch and save a document in which all values are equal, and count its versions.
 pub(super) async fn run(world: World) {
-    let clients: Vec<_> = (0..chance::number(2..4)).map(|number| format!("client{number}")).collect();
+    let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     // Some documents need several pages, or more conditions than a transaction may have.
-    let values = if chance::happens(0.03) { 1100 } else { chance::millis(1..130).as_millis() as usize };
-    let faulty = chance::millis(5_000..40_000);
+    let values = if random::happens(0.03) { 1100 } else { random::millis(1..130).as_millis() as usize };
+    let faulty = random::millis(5_000..40_000);
     let mut running = JoinSet::new();
     for name in &clients {
         let end = Instant::now() + faulty;
@@ -31,7 +31,7 @@ pub(super) async fn run(world: World) {
     running.join_all().await;
     sleep(Duration::from_secs(13)).await;
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// A document of `values` times the same number.
@@ -44,7 +44,7 @@ fn number_of(name: &str, document: &Document, values: usize) -> i64 {
     let found: Vec<_> = document.nested().values().collect();
     let Some(Value::Int(number)) = found.first() else { return 0 };
     if found.len() != values || found.iter().any(|value| **value != Value::Int(*number)) {
-        broken(format!("{name} got {} of {values} values, not all of one document", found.len()));
+        violated(format!("{name} got {} of {values} values, not all of one document", found.len()));
     }
     *number
 }
@@ -54,24 +54,24 @@ async fn save(world: World, name: String, values: usize, end: Instant) {
     let client = world.client(&name).await;
     let source = client.config_source(NAME).expect("the client is open");
     while Instant::now() < end {
-        sleep(chance::millis(1..2000)).await;
-        let (number, revision) = match within(2 * REQUEST, "load", source.load()).await {
+        sleep(random::millis(1..2000)).await;
+        let (number, revision) = match within(2 * REQUEST_TIMEOUT, "load", source.load()).await {
             Ok(document) => (number_of(&name, &document, values), document.revision()),
             Err(error) if error.kind() == ErrorKind::NotFound => (0, 0),
             Err(error) => {
-                say!("{name}: {error}");
+                trace!("{name}: {error}");
                 continue;
             }
         };
-        sleep(chance::millis(1..200)).await;
-        match within(2 * REQUEST, "save_if", source.save_if(&document(values, number + 1), revision)).await {
+        sleep(random::millis(1..200)).await;
+        match within(2 * REQUEST_TIMEOUT, "save_if", source.save_if(&document(values, number + 1), revision)).await {
             Ok(saved) => {
-                say!("{name} saves {} at {saved}, after {revision}", number + 1);
+                trace!("{name} saves {} at {saved}, after {revision}", number + 1);
                 if world.cluster.changed_between("/go-core/config/", revision, saved) {
-                    broken(format!("{name} saved at {saved} over a document that was newer than {revision}"));
+                    violated(format!("{name} saved at {saved} over a document that was newer than {revision}"));
                 }
             }
-            Err(error) => say!("{name}: {error}"),
+            Err(error) => trace!("{name}: {error}"),
         }
     }
     within(Duration::from_secs(6), "close", client.close()).await.ok();
@@ -86,11 +86,11 @@ async fn read(world: World, name: String, values: usize, end: Instant) {
             Ok(change) => {
                 let number = change.document.map_or(newest, |document| number_of(&name, &document, values));
                 if number < newest {
-                    broken(format!("{name} was told of the document {number} after {newest}"));
+                    violated(format!("{name} received the document {number} after {newest}"));
                 }
                 newest = number;
             }
-            Err(error) => say!("{name}: {error}"),
+            Err(error) => trace!("{name}: {error}"),
         }
     }
     client.close().await.ok();

@@ -1,4 +1,5 @@
-//! Views and watches of a service whose instances come, change and go, and whose keys an operator deletes or overwrites.
+//! Views and watches of a service whose instances are added, changed and removed, and whose keys an operator deletes or
+//! overwrites.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,11 +9,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::checks::history::History;
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::checks::staleness::{Staleness, UNNOTICED};
 use crate::network::Direction;
-use crate::world::{World, broken};
-use crate::{chance, faults, say};
+use crate::world::{World, violated};
+use crate::{faults, random, trace};
 
 const NAME: &str = "billing";
 const PREFIX: &str = "/go-core/services/billing/";
@@ -26,7 +27,7 @@ type Addresses = BTreeMap<String, String>;
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients = ["server", "caller0", "caller1"].map(str::to_owned);
-    let faulty = chance::millis(10_000..60_000);
+    let faulty = random::millis(10_000..60_000);
     let (calm, end) = (Instant::now() + faulty, Instant::now() + faulty + SETTLED);
     let server = world.client("server").await;
     let mut calling = JoinSet::new();
@@ -36,7 +37,7 @@ pub(super) async fn run(world: World) {
     let serving = world.process("server").run(serve(world.clone(), server.clone(), calm));
     let compacting = async {
         while Instant::now() < calm {
-            sleep(chance::millis(500..5000)).await;
+            sleep(random::millis(500..5000)).await;
             world.cluster.compact().await;
         }
     };
@@ -45,15 +46,15 @@ pub(super) async fn run(world: World) {
     let wanted = addresses(registrations.values().map(Registration::info));
     let stored = stored(&history, i64::MAX);
     if stored != wanted {
-        broken(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
+        violated(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
     }
     if let Some(list) = lists.iter().flatten().find(|list| **list != stored) {
-        broken(format!("a caller ends with the instances {list:?}, but etcd has {stored:?}"));
+        violated(format!("a caller ends with the instances {list:?}, but etcd has {stored:?}"));
     }
     drop(registrations);
     take_over(&world, &server, &history).await;
-    server.close().await.expect("etcd is well");
-    remains::none(&world).await;
+    server.close().await.expect("etcd is healthy");
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// Returns the registrations that are left at `end`. An id is used once, so that each key has one registration.
@@ -63,35 +64,35 @@ async fn serve(world: World, client: Client, end: Instant) -> BTreeMap<String, R
         if Instant::now() >= end {
             break;
         }
-        sleep(chance::millis(50..3000)).await;
+        sleep(random::millis(50..3000)).await;
         let address = format!("10.0.0.5:{step}");
-        let Some(id) = registrations.keys().nth(chance::number(0..registrations.len() + 2)).cloned() else {
+        let Some(id) = registrations.keys().nth(random::number(0..registrations.len() + 2)).cloned() else {
             let id = format!("i{step}");
             match client.register(Descriptor::new(NAME, &id, address), TTL).await {
                 Ok(registration) => drop(registrations.insert(id, registration)),
-                Err(error) => say!("{id}: {error}"),
+                Err(error) => trace!("{id}: {error}"),
             }
             continue;
         };
         let key = format!("{PREFIX}{id}");
-        match chance::number(0..4) {
+        match random::number(0..4) {
             0 => {
-                say!("{id} ends");
+                trace!("{id} is deregistered");
                 registrations.remove(&id);
             }
             1 => {
-                say!("{id} moves to {address}");
+                trace!("{id} moves to {address}");
                 // After an error, the registration keeps the new address and writes it later.
                 let moved =
                     registrations[&id].update(DescriptorUpdate { address: Some(address), metadata: None }).await;
-                moved.unwrap_or_else(|error| say!("{id}: {error}"));
+                moved.unwrap_or_else(|error| trace!("{id}: {error}"));
             }
             2 => {
-                say!("an operator deletes the key of {id}");
+                trace!("an operator deletes the key of {id}");
                 world.cluster.delete(&key);
             }
             _ => {
-                say!("an operator overwrites the value of {id}");
+                trace!("an operator overwrites the value of {id}");
                 world.cluster.overwrite(&key, &format!(r#"{{"name":"{NAME}","id":"{id}","address":"by hand"}}"#));
             }
         }
@@ -99,23 +100,23 @@ async fn serve(world: World, client: Client, end: Instant) -> BTreeMap<String, R
     registrations
 }
 
-/// Another process registers an id of the server, which updates its instance before it hears of that.
+/// Another process registers an id of the server, which updates its instance before it notices that.
 async fn take_over(world: &World, server: &Client, history: &History) {
     let instance = |address| Descriptor::new(NAME, "shared", address);
     let successor = world.client("successor").await;
-    let first = server.register(instance("first"), TTL).await.expect("etcd is well");
+    let first = server.register(instance("first"), TTL).await.expect("etcd is healthy");
     for member in 0..world.cluster.members() {
         world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), false);
     }
-    let _second = successor.register(instance("second"), TTL).await.expect("etcd is well");
+    let _second = successor.register(instance("second"), TTL).await.expect("etcd is healthy");
     let moved = first.update(DescriptorUpdate { address: Some("moved".to_owned()), metadata: None }).await;
-    moved.unwrap_or_else(|error| say!("{error}"));
+    moved.unwrap_or_else(|error| trace!("{error}"));
     sleep(TTL).await;
     let stored = stored(history, i64::MAX).remove("shared");
     if stored.as_deref() != Some("second") {
-        broken(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
+        violated(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
     }
-    successor.close().await.expect("etcd is well");
+    successor.close().await.expect("etcd is healthy");
 }
 
 /// Follows the service with a view and with a watch. Returns their lists at `end`.
@@ -131,7 +132,7 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
             event = watch.next() => match event {
                 Ok(event) if event.kind == ServiceEventKind::Removed => drop(watched.remove(&event.info.id)),
                 Ok(event) => drop(watched.insert(event.info.id, event.info.address)),
-                Err(error) => say!("{name}: {error}"),
+                Err(error) => trace!("{name}: {error}"),
             },
             () = sleep(Duration::from_millis(250)) => staleness.check(&client.status().watches[0], view.revision()),
         }
@@ -139,7 +140,7 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
         if std::mem::replace(&mut checked, revision) != revision {
             let (shown, stored) = (addresses(view.instances()), stored(&history, revision));
             if shown != stored {
-                broken(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
+                violated(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
             }
         }
     }

@@ -7,20 +7,20 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::limits::within;
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, faults, say};
+use crate::checks::leftovers;
+use crate::checks::timeouts::within;
+use crate::world::{World, violated};
+use crate::{faults, random, trace};
 
 const KEY: &str = "chair";
-const REQUEST: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Clients that campaign again and again, and one that observes.
 pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
-    let clients: Vec<_> = (0..chance::number(2..4)).map(|number| format!("client{number}")).collect();
-    let ttl = Duration::from_secs(chance::number(2..11) as u64);
-    let faulty = chance::millis(5_000..60_000);
+    let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
+    let ttl = Duration::from_secs(random::number(2..11) as u64);
+    let faulty = random::millis(5_000..60_000);
     let end = Instant::now() + faulty;
     let mut running = JoinSet::new();
     for name in &clients {
@@ -32,40 +32,41 @@ pub(super) async fn run(world: World) {
     faults::inject(&world, &clients, faulty).await;
     running.join_all().await;
     observer.await.expect("a panic ends the run");
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duration, end: Instant) {
     let client = world.client(&name).await;
     while Instant::now() < end {
-        let campaign = timeout(chance::millis(1000..60_000), client.campaign(KEY, &name, ttl));
+        let campaign = timeout(random::millis(1000..60_000), client.campaign(KEY, &name, ttl));
         let leadership = match campaign.await {
             Ok(Ok(leadership)) => Arc::new(leadership),
             Ok(Err(error)) => {
-                say!("{name}: {error}");
-                sleep(chance::millis(10..1000)).await;
+                trace!("{name}: {error}");
+                sleep(random::millis(10..1000)).await;
                 continue;
             }
             Err(_) => continue,
         };
-        say!("{name} leads ({})", leadership.token());
+        trace!("{name} leads ({})", leadership.token());
         exclusion.owns(&name, &leadership);
-        for number in 0..chance::number(1..4) {
+        for number in 0..random::number(1..4) {
             tokio::select! {
                 () = leadership.lost() => break,
-                () = sleep(chance::millis(1..5000)) => {}
+                () = sleep(random::millis(1..5000)) => {}
             }
             exclusion.acts(&*leadership);
-            let proclaimed = within(REQUEST, "proclaim", leadership.proclaim(&format!("{name} {number}"))).await;
-            say!("{name} proclaims: {proclaimed:?}");
+            let proclaimed =
+                within(REQUEST_TIMEOUT, "proclaim", leadership.proclaim(&format!("{name} {number}"))).await;
+            trace!("{name} proclaims: {proclaimed:?}");
         }
-        let resigned = within(REQUEST, "resign", leadership.resign()).await;
-        say!("{name} resigns: {resigned:?}");
+        let resigned = within(REQUEST_TIMEOUT, "resign", leadership.resign()).await;
+        trace!("{name} resigns: {resigned:?}");
     }
     within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 
-/// Sees the leaders in the order in which they led, and in the end that nobody leads.
+/// Sees the leaders in the order in which they led, and in the end that there is no leader.
 async fn observe(world: World, name: String, end: Instant) {
     let client = world.client(&name).await;
     let mut observation = client.observe(KEY).expect("the client is open");
@@ -85,15 +86,15 @@ async fn observe(world: World, name: String, end: Instant) {
                     (leader.token, number)
                 });
                 if seen < newest {
-                    broken(format!("the observer saw the leader {seen:?} after {newest:?}"));
+                    violated(format!("the observer saw the leader {seen:?} after {newest:?}"));
                 }
                 newest = newest.max(seen);
             }
-            Err(error) => say!("the observer: {error}"),
+            Err(error) => trace!("the observer: {error}"),
         }
     }
     if leads {
-        broken(format!("all candidates have gone, but the observer still sees the leader {newest:?}"));
+        violated(format!("all candidates have gone, but the observer still sees the leader {newest:?}"));
     }
     client.close().await.ok();
 }

@@ -10,10 +10,10 @@ use gocore_etcd_core::{Document, EtcdSource, Result};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::checks::limits::within;
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, faults, say};
+use crate::checks::leftovers;
+use crate::checks::timeouts::within;
+use crate::world::{World, violated};
+use crate::{faults, random, trace};
 
 const CONFIG: &str = "/go-core/config/app/";
 const HISTORY: &str = "/go-core/.gocore-history/app/";
@@ -35,12 +35,12 @@ pub(super) async fn run(world: World) {
         let change = (text(&kv.key), (kv.version > 0).then(|| text(&kv.value)));
         observed.lock().expect("no panic").entry(kv.mod_revision).or_default().push(change);
     }));
-    let mut clients: Vec<_> = (0..chance::number(2..4)).map(|number| format!("client{number}")).collect();
+    let mut clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     clients.push(PLAIN.to_owned());
     // Large copies are put before their save.
     let (values, padding) =
-        if chance::happens(0.05) { (2, 140_000) } else { (chance::millis(1..120).as_millis() as usize, 0) };
-    let faulty = chance::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
+        if random::happens(0.05) { (2, 140_000) } else { (random::millis(1..120).as_millis() as usize, 0) };
+    let faulty = random::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
     let mut running = JoinSet::new();
     for name in &clients {
         let saving = save(world.clone(), name.clone(), (values, padding), Instant::now() + faulty);
@@ -52,7 +52,7 @@ pub(super) async fn run(world: World) {
     let changes = changes.lock().expect("no panic").clone();
     check(&changes, &confirmed);
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// Returns the revisions and messages of the saves that were confirmed. No two saves have the same message or document.
@@ -67,7 +67,7 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
         if Instant::now() >= end {
             break;
         }
-        sleep(chance::millis(1..if name == PLAIN { 8000 } else { 2000 })).await;
+        sleep(random::millis(1..if name == PLAIN { 8000 } else { 2000 })).await;
         let message = format!("{name}-{number}");
         let value = Value::Text(message.clone() + &"_".repeat(padding));
         let document = Document::new((0..values).map(|at| (format!("v{at:03}"), value.clone())).collect::<Map>());
@@ -75,7 +75,7 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
             true => source.save(&document).await.map(|_| None),
             false => record(&source.clone().with_message(&message), &document).await,
         };
-        say!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
+        trace!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
         confirmed.extend(saved.ok().flatten().map(|revision| (revision, message)));
     }
     within(Duration::from_secs(6), "close", client.close()).await.ok();
@@ -86,9 +86,9 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
 async fn record(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
     // A pause between two attempts may end after the timeout.
     let limit = TIMEOUT + Duration::from_secs(1);
-    if chance::happens(0.2) {
+    if random::happens(0.2) {
         within(limit, "rollback", source.rollback(None)).await.map(|_| None)
-    } else if chance::happens(0.5) {
+    } else if random::happens(0.5) {
         within(limit, "save", source.save(document)).await.map(Some)
     } else {
         let revision = source.load().await?.revision();
@@ -117,35 +117,35 @@ fn check(changes: &Changes, confirmed: &[(i64, String)]) {
             let entry: serde_json::Value = serde_json::from_str(entry).expect("JSON");
             newest += 1;
             if version.parse() != Ok(newest) {
-                broken(format!("revision {revision} records version {version} in place of {newest}"));
+                violated(format!("revision {revision} records version {version} in place of {newest}"));
             }
             let is_own = entry.get("others_revision").is_none();
             if is_own && (has_own || recorded != before || !messages.insert(entry["message"].to_string())) {
-                broken(format!("version {newest} repeats a save, or the state before it was not recorded"));
+                violated(format!("version {newest} repeats a save, or the state before it was not recorded"));
             }
             let parts = format!("{HISTORY}doc/{version}/{}/", entry["digest"].as_str().unwrap_or_default());
             let copy: String = below(&keys, &parts).map(|(_, part)| part).collect();
             if copy == recorded || copy != *if is_own { &after } else { &before } {
-                broken(format!("the copy of version {newest} is not the new state of revision {revision}"));
+                violated(format!("the copy of version {newest} is not the new state of revision {revision}"));
             }
             (recorded, has_own) = (copy, is_own);
             saves.extend(entry["message"].as_str().map(|message| (*revision, message.to_owned())));
         }
         if after != before && !has_own && !after.contains(PLAIN) {
-            broken(format!("the recording save at revision {revision} has no entry"));
+            violated(format!("the recording save at revision {revision} has no entry"));
         }
         let kept: Vec<i64> = below(&keys, &log).filter_map(|(version, _)| version.parse().ok()).collect();
         if !kept.iter().copied().eq((newest - MAX_VERSIONS as i64).max(0) + 1..=newest) {
-            broken(format!("at revision {revision} the versions are {kept:?}, and the newest is {newest}"));
+            violated(format!("at revision {revision} the versions are {kept:?}, and the newest is {newest}"));
         }
         let copies = format!("{HISTORY}doc/");
         let copies: BTreeSet<_> = below(&keys, &copies).filter_map(|(key, _)| Some(key.rsplit_once('/')?.0)).collect();
         if !entries.is_empty() && copies.len() != kept.len() {
-            broken(format!("at revision {revision} the versions {kept:?} have the copies {copies:?}"));
+            violated(format!("at revision {revision} the versions {kept:?} have the copies {copies:?}"));
         }
     }
     if let Some((revision, message)) = confirmed.iter().find(|save| !saves.contains(save)) {
-        broken(format!("{message} was saved at revision {revision}, which has no such entry"));
+        violated(format!("{message} was saved at revision {revision}, which has no such entry"));
     }
 }
 

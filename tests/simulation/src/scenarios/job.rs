@@ -6,11 +6,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use gocore_etcd_core::{OnceOptions, Run};
 use tokio::time::sleep;
 
-use super::lock::{REQUEST, Worker, contend};
-use crate::checks::limits::within;
+use super::lock::{REQUEST_TIMEOUT, Worker, contend};
 use crate::checks::periods::Periods;
+use crate::checks::timeouts::within;
 use crate::world::World;
-use crate::{chance, say};
+use crate::{random, trace};
 
 const PERIOD: u64 = 2000;
 
@@ -22,40 +22,41 @@ pub(super) async fn run(world: World) {
 
 async fn work(worker: Worker, periods: Periods) {
     let Worker { client, name, ttl, .. } = &worker;
-    let skew = if chance::happens(0.3) { chance::millis(1..5000) } else { Duration::ZERO };
+    let skew = if random::happens(0.3) { random::millis(1..5000) } else { Duration::ZERO };
     let now = || (SystemTime::now() + skew).duration_since(UNIX_EPOCH).expect("after 1970").as_millis() as u64;
     while worker.goes_on() {
         // All wake up at nearly the same time, as with cron.
-        sleep(Duration::from_millis(PERIOD - now() % PERIOD) + chance::millis(1..50)).await;
-        let (job, retry) = if chance::happens(0.7) { ("a", false) } else { ("b", true) };
+        sleep(Duration::from_millis(PERIOD - now() % PERIOD) + random::millis(1..50)).await;
+        let (job, retry) = if random::happens(0.7) { ("a", false) } else { ("b", true) };
         let due = UNIX_EPOCH + Duration::from_millis(now() / PERIOD * PERIOD);
-        match within(REQUEST, "once", client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry))).await {
+        match within(REQUEST_TIMEOUT, "once", client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry))).await
+        {
             Ok(Some(run)) => perform(Arc::new(run), retry, &worker, &periods).await,
-            Ok(None) => say!("{name} does not start {job}"),
-            Err(error) => say!("{name}: {error}"),
+            Ok(None) => trace!("{name} does not start {job}"),
+            Err(error) => trace!("{name}: {error}"),
         }
     }
 }
 
 async fn perform(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Periods) {
     let Worker { name, exclusion, .. } = worker;
-    say!("{name} starts {} for {:?}", run.key(), run.due());
+    trace!("{name} starts {} for {:?}", run.key(), run.due());
     exclusion.owns(name, &run);
     periods.starts(name, &run, is_retried);
     tokio::select! {
         () = run.lost() => {}
-        () = sleep(chance::millis(1..2 * PERIOD)) => {}
+        () = sleep(random::millis(1..2 * PERIOD)) => {}
     }
     exclusion.acts(&*run);
-    match chance::number(0..5) {
-        0 => say!("{name} drops its run"),
+    match random::number(0..5) {
+        0 => trace!("{name} drops its run"),
         1 => {
-            let failed = within(2 * REQUEST, "fail", run.fail("by chance")).await;
-            say!("{name} fails: {failed:?}");
+            let failed = within(2 * REQUEST_TIMEOUT, "fail", run.fail("a random failure")).await;
+            trace!("{name} fails: {failed:?}");
         }
-        _ => match within(2 * REQUEST, "finish", run.finish()).await {
+        _ => match within(2 * REQUEST_TIMEOUT, "finish", run.finish()).await {
             Ok(()) => periods.succeeded(name, &run),
-            Err(error) => say!("{name}: {error}"),
+            Err(error) => trace!("{name}: {error}"),
         },
     }
 }

@@ -1,4 +1,4 @@
-//! Requests that are executed long after the client has given them up.
+//! Requests that are executed long after the client has abandoned them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,27 +7,27 @@ use gocore_etcd_core::Leadership;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::network::Direction;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 const TTL: Duration = Duration::from_secs(10);
 /// The last identity that a leader proclaims.
 const LAST: u32 = 4;
 
-/// A client tries to get a lock, or proclaims identities, while a member holds its requests back. What was given up must
-/// not own the lock later, although the client's session lives on, and no earlier identity may come back.
+/// A client tries to get a lock, or proclaims identities, while a member holds its requests back. An abandoned attempt
+/// must not own the lock later, although the client's session lives on, and no earlier identity may come back.
 pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
-    let other = alice.lock("other", TTL).await.expect("etcd is well");
-    let leadership = match chance::happens(0.2) {
-        true => Some(alice.campaign("chair", "0", TTL).await.expect("etcd is well")),
+    let other = alice.lock("other", TTL).await.expect("etcd is healthy");
+    let leadership = match random::happens(0.2) {
+        true => Some(alice.campaign("chair", "0", TTL).await.expect("etcd is healthy")),
         false => None,
     };
-    let (member, duration) = (chance::number(0..world.cluster.members()), chance::millis(1000..9000));
-    match chance::happens(0.5) {
+    let (member, duration) = (random::number(0..world.cluster.members()), random::millis(1000..9000));
+    match random::happens(0.5) {
         true => world.cluster.silence("alice", member, Direction::ToMember, duration, false),
         false => world.cluster.freeze(member, duration),
     }
@@ -35,42 +35,42 @@ pub(super) async fn run(world: World) {
     if let Some(leadership) = leadership {
         proclaim(leadership, end).await;
     }
-    // Released early, while the member holds back the request, and then owned when the member goes on.
-    let mut hold = chance::millis(1..500);
+    // Released early, while the member holds back the request, and then owned when the member resumes.
+    let mut hold = random::millis(1..500);
     while Instant::now() < end {
-        match timeout(chance::millis(100..6000), alice.lock("x", TTL)).await {
+        match timeout(random::millis(100..6000), alice.lock("x", TTL)).await {
             Ok(Ok(lock)) => {
-                say!("alice owns x ({})", lock.token());
+                trace!("alice owns x ({})", lock.token());
                 let lock = Arc::new(lock);
                 exclusion.owns("alice", &lock);
-                sleep(std::mem::replace(&mut hold, chance::millis(500..8000))).await;
+                sleep(std::mem::replace(&mut hold, random::millis(500..8000))).await;
             }
-            failed => say!("alice does not get x: {failed:?}"),
+            failed => trace!("alice does not get x: {failed:?}"),
         }
-        sleep(chance::millis(1..500)).await;
+        sleep(random::millis(1..500)).await;
     }
     // Longer than it takes to withdraw, and shorter than an idle session lives.
     sleep(TTL / 2).await;
     let locked = timeout(Duration::from_secs(1), bob.lock("x", TTL)).await;
     if other.is_held() && !locked.as_ref().is_ok_and(Result::is_ok) {
-        broken(format!("nobody wants x but bob, who does not get it: {locked:?}"));
+        violated(format!("only bob wants x, but he does not get it: {locked:?}"));
     }
     drop((other, locked));
     let _ = tokio::join!(alice.close(), bob.close());
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// Proclaims several identities, and checks at the end that none of the earlier ones has come back.
 async fn proclaim(leadership: Leadership, end: Instant) {
     for number in 1..=LAST {
         if let Err(error) = leadership.proclaim(&number.to_string()).await {
-            return say!("alice cannot proclaim {number}: {error}");
+            return trace!("alice cannot proclaim {number}: {error}");
         }
     }
     sleep_until(end).await;
     if let Ok(Some(leader)) = leadership.leader().await
         && leader.identity != LAST.to_string()
     {
-        broken(format!("alice has proclaimed {LAST}, but later she is {} again", leader.identity));
+        violated(format!("alice has proclaimed {LAST}, but later she is {} again", leader.identity));
     }
 }

@@ -8,15 +8,15 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::{Exclusion, Sharing};
-use crate::checks::limits::within;
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, faults, say};
+use crate::checks::leftovers;
+use crate::checks::timeouts::within;
+use crate::world::{World, violated};
+use crate::{faults, random, trace};
 
 /// How long a request may take, by default.
-pub(super) const REQUEST: Duration = Duration::from_secs(8);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long `close` may take.
-const CLOSE: Duration = Duration::from_secs(6);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// One task of a client.
 pub(super) struct Worker {
@@ -28,7 +28,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    pub(super) fn goes_on(&self) -> bool {
+    pub(super) fn is_running(&self) -> bool {
         Instant::now() < self.end
     }
 }
@@ -44,10 +44,10 @@ where
     F: Future<Output = ()> + Send + 'static,
 {
     let exclusion = Exclusion::new(world);
-    let clients: Vec<_> = (0..chance::number(1..4)).map(|number| format!("client{number}")).collect();
-    let ttl = Duration::from_secs(chance::number(2..11) as u64);
-    let faulty = chance::millis(5_000..60_000);
-    say!("{} clients want locks with a TTL of {ttl:?}", clients.len());
+    let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
+    let ttl = Duration::from_secs(random::number(2..11) as u64);
+    let faulty = random::millis(5_000..60_000);
+    trace!("{} clients want locks with a TTL of {ttl:?}", clients.len());
     let mut running = JoinSet::new();
     for name in &clients {
         let competing =
@@ -62,16 +62,16 @@ where
     sleep(Duration::from_secs(13)).await;
     let last = world.client("last").await;
     for key in ["a", "b"] {
-        if timeout(2 * ttl + REQUEST, last.lock(key, ttl)).await.is_err() {
-            broken(format!("nobody owns the lock {key}, but nobody gets it either"));
+        if timeout(2 * ttl + REQUEST_TIMEOUT, last.lock(key, ttl)).await.is_err() {
+            violated(format!("the lock {key} has no owner, but cannot be acquired"));
         }
     }
-    last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is well");
-    last.close().await.expect("etcd is well");
-    remains::none(world).await;
+    last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is healthy");
+    last.close().await.expect("etcd is healthy");
+    leftovers::assert_none_after_ttl(world).await;
 }
 
-/// One process with a few workers, which sometimes closes its client and begins again.
+/// One process with a few workers, which sometimes closes its client and connects again.
 async fn compete<F>(
     world: World,
     name: String,
@@ -84,29 +84,29 @@ async fn compete<F>(
 {
     while Instant::now() < end {
         let client = world.client(&name).await;
-        let life = if chance::happens(0.3) { chance::millis(500..20_000) } else { Duration::MAX };
+        let life = if random::happens(0.3) { random::millis(500..20_000) } else { Duration::MAX };
         let until = Instant::now().checked_add(life).unwrap_or(end).min(end);
         let mut workers = JoinSet::new();
-        for number in 0..chance::number(1..4) {
+        for number in 0..random::number(1..4) {
             let (client, exclusion) = (client.clone(), exclusion.clone());
             let working = work(Worker { client, name: format!("{name}/{number}"), exclusion, ttl, end: until });
             workers.spawn(world.process(&name).run(working));
         }
         if until < end {
             sleep(until - Instant::now()).await;
-            say!("{name} closes its client in the middle");
+            trace!("{name} closes its client while it works");
         } else {
             while workers.join_next().await.is_some() {}
         }
-        let closed = within(CLOSE, "close", client.close()).await;
-        say!("{name} has closed its client: {closed:?}");
+        let closed = within(CLOSE_TIMEOUT, "close", client.close()).await;
+        trace!("{name} has closed its client: {closed:?}");
         while workers.join_next().await.is_some() {}
     }
 }
 
 async fn work(worker: Worker) {
-    while worker.goes_on() {
-        let key = if chance::happens(0.7) { "a" } else { "b" };
+    while worker.is_running() {
+        let key = if random::happens(0.7) { "a" } else { "b" };
         if let Some(lock) = acquire(&worker, key, LockOptions::new()).await {
             hold(Arc::new(lock), Sharing::Exclusive, &worker).await;
         }
@@ -116,23 +116,23 @@ async fn work(worker: Worker) {
 /// Tries once, waits for a while, or waits until the end.
 pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) -> Option<Lock> {
     let Worker { client, name, ttl, end, .. } = worker;
-    let lock = match chance::number(0..4) {
-        0 => within(REQUEST, "try_lock", client.try_lock_with(key, *ttl, options)).await,
-        1 => match timeout(chance::millis(1..5000), client.lock_with(key, *ttl, options)).await {
+    let lock = match random::number(0..4) {
+        0 => within(REQUEST_TIMEOUT, "try_lock", client.try_lock_with(key, *ttl, options)).await,
+        1 => match timeout(random::millis(1..5000), client.lock_with(key, *ttl, options)).await {
             Ok(locked) => locked.map(Some),
             Err(_) => Ok(None),
         },
         _ => tokio::select! {
             locked = client.lock_with(key, *ttl, options) => locked.map(Some),
-            () = tokio::time::sleep_until(*end + 2 * REQUEST) => Ok(None),
+            () = tokio::time::sleep_until(*end + 2 * REQUEST_TIMEOUT) => Ok(None),
         },
     };
     match lock {
         Ok(Some(lock)) => return Some(lock),
-        Ok(None) => say!("{name} did not get {key}"),
+        Ok(None) => trace!("{name} did not get {key}"),
         Err(error) => {
-            say!("{name}: {error}");
-            sleep(chance::millis(10..1000)).await;
+            trace!("{name}: {error}");
+            sleep(random::millis(10..1000)).await;
         }
     }
     None
@@ -140,17 +140,17 @@ pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) ->
 
 pub(super) async fn hold(lock: Arc<Lock>, sharing: Sharing, worker: &Worker) {
     let Worker { name, exclusion, ttl, .. } = worker;
-    say!("{name} owns {} ({})", lock.key(), lock.token());
+    trace!("{name} owns {} ({})", lock.key(), lock.token());
     exclusion.shares(name, &lock, sharing);
     tokio::select! {
-        () = lock.lost() => say!("{name} has lost {}: {:?}", lock.key(), lock.loss_reason()),
-        () = sleep(chance::millis(1..2 * ttl.as_millis() as u64)) => {}
+        () = lock.lost() => trace!("{name} has lost {}: {:?}", lock.key(), lock.loss_reason()),
+        () = sleep(random::millis(1..2 * ttl.as_millis() as u64)) => {}
     }
     exclusion.acts(&*lock);
-    if chance::happens(0.2) {
-        say!("{name} drops {}", lock.key());
+    if random::happens(0.2) {
+        trace!("{name} drops {}", lock.key());
         return;
     }
-    let unlocked = within(REQUEST, "unlock", lock.unlock()).await;
-    say!("{name} unlocks {}: {unlocked:?}", lock.key());
+    let unlocked = within(REQUEST_TIMEOUT, "unlock", lock.unlock()).await;
+    trace!("{name} unlocks {}: {unlocked:?}", lock.key());
 }

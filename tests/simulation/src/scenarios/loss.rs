@@ -7,17 +7,17 @@ use gocore_etcd_core::Client;
 use tokio::time::sleep;
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::faults::suspend;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 /// The lock must be lost before etcd gives it to the other client, however late the last renewals were answered.
 pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
-    let ttl = Duration::from_secs(chance::number(2..11) as u64);
+    let ttl = Duration::from_secs(random::number(2..11) as u64);
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
-    let owned = Arc::new(alice.lock("x", ttl).await.expect("etcd is well"));
+    let owned = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
     exclusion.owns("alice", &owned);
     let waits = tokio::spawn(async move {
         loop {
@@ -27,31 +27,31 @@ pub(super) async fn run(world: World) {
             }
         }
     });
-    sleep(chance::millis(1..20_000)).await;
-    if chance::happens(0.5) {
-        let delay = chance::millis(1..ttl.as_millis() as u64 / 4);
+    sleep(random::millis(1..20_000)).await;
+    if random::happens(0.5) {
+        let delay = random::millis(1..ttl.as_millis() as u64 / 4);
         for member in 0..world.cluster.members() {
             world.cluster.delay("alice", member, delay, Duration::from_secs(3600));
         }
         sleep(ttl.mul_f64(0.7)).await;
     }
-    let away = 2 * ttl + chance::millis(1..5000);
-    if chance::happens(0.5) {
-        world.cluster.cut_off("alice", away);
-        sleep(away).await;
+    let outage = 2 * ttl + random::millis(1..5000);
+    if random::happens(0.5) {
+        world.cluster.cut_off("alice", outage);
+        sleep(outage).await;
     } else {
         let busy = tokio::spawn(world.process("alice").run(acquire(alice.clone(), exclusion.clone(), ttl)));
-        sleep(chance::millis(2..20)).await;
-        if chance::happens(0.5) {
-            say!("the machine of both clients is suspended for {away:.1?}, while alice gets other locks");
-            suspend(away).await;
+        sleep(random::millis(2..20)).await;
+        if random::happens(0.5) {
+            trace!("the machine of both clients is suspended for {outage:.1?}, while alice gets other locks");
+            suspend(outage).await;
         } else {
-            say!("the process of alice is frozen for {away:.1?}, while she gets other locks");
-            world.process("alice").freeze(away).await;
+            trace!("the process of alice is frozen for {outage:.1?}, while she gets other locks");
+            world.process("alice").freeze(outage).await;
         }
         // Nothing else has run since.
         if owned.is_held() {
-            broken("alice did not run for longer than the TTL, and still believes to own x".to_owned());
+            violated("alice did not run for longer than the TTL, and still believes that she owns x".to_owned());
         }
         sleep(Duration::from_millis(50)).await;
         busy.abort();
@@ -60,12 +60,12 @@ pub(super) async fn run(world: World) {
     exclusion.owns("bob", &Arc::new(next));
     drop(owned);
     sleep(ttl).await;
-    // Errors only say that etcd was away.
+    // Errors only say that etcd was unavailable.
     let _ = tokio::join!(alice.close(), bob.close());
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// Gets and releases a lock again and again, so that one is on its way at any moment.
+/// Gets and releases a lock again and again, so that one is in flight at any moment.
 async fn acquire(client: Client, exclusion: Exclusion, ttl: Duration) {
     loop {
         if let Ok(lock) = client.lock("y", ttl).await {

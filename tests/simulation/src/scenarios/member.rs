@@ -1,4 +1,4 @@
-//! One of three members fails, while the others go on.
+//! One of three members fails, while the others keep working.
 
 use std::time::Duration;
 
@@ -7,45 +7,45 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::network::Direction;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 /// How soon a client leaves a member that does not answer its requests.
-const NOTICED: Duration = Duration::from_secs(2);
+const DETECTION_TIME: Duration = Duration::from_secs(2);
 /// How long the others may need to elect a leader.
-const ELECTION: Duration = Duration::from_secs(3);
-/// The longest pause between two calls. A client learns of a failure from its own requests, and the second call reaches every
-/// member. A new token may still be requested there during the next second, which is repeated elsewhere after `NOTICED`. All
-/// of this must fit into `NOTICED + ELECTION`.
+const ELECTION_TIME: Duration = Duration::from_secs(3);
+/// The longest pause between two calls. A client learns of a failure from its own requests, and the second call reaches
+/// every member. A new token may still be requested there during the next second, which is repeated elsewhere after
+/// `DETECTION_TIME`. All of this must fit into `DETECTION_TIME + ELECTION_TIME`.
 const MAX_PAUSE_MS: u64 = 1000;
-/// How long a call may take that begins after `NOTICED + ELECTION`.
-const QUICK: Duration = Duration::from_millis(100);
-/// How soon a watch goes on at another member, after the client has noticed the failure: a member without a quorum is left
-/// after 3 s, and the longest pause before the watch is opened again takes 2 s.
-const RESUMED: Duration = Duration::from_secs(5);
+/// How long a call may take that begins after `DETECTION_TIME + ELECTION_TIME`.
+const MAX_LATENCY: Duration = Duration::from_millis(100);
+/// How soon a watch resumes at another member, after the client has noticed the failure: a member without a quorum is
+/// left after 3 s, and the longest pause before the watch is opened again takes 2 s.
+const RESUME_TIME: Duration = Duration::from_secs(5);
 /// How soon pings notice the failure: their interval and their timeout.
-const PINGS: Duration = Duration::from_secs(13);
+const PING_DETECTION_TIME: Duration = Duration::from_secs(13);
 const TTL: Duration = Duration::from_secs(6);
 
 /// Three clients notice the failure in three ways: by their calls, by the renewals of a lock, and by pings.
 pub(super) async fn run(world: World) {
     let (calls, renews, watches) =
         (world.client("calls").await, world.client("renews").await, world.client("watches").await);
-    let lock = renews.lock("x", TTL).await.expect("etcd is well");
+    let lock = renews.lock("x", TTL).await.expect("etcd is healthy");
     let (settle, settled) = watch::channel(Instant::now());
     let mut running = JoinSet::new();
     running.spawn(call(calls.clone(), settled));
-    running.spawn(follow(world.clone(), calls.clone(), "calls", NOTICED + RESUMED));
-    running.spawn(follow(world.clone(), renews.clone(), "renews", TTL / 3 + NOTICED + RESUMED));
-    running.spawn(follow(world.clone(), watches.clone(), "watches", PINGS + RESUMED));
+    running.spawn(follow(world.clone(), calls.clone(), "calls", DETECTION_TIME + RESUME_TIME));
+    running.spawn(follow(world.clone(), renews.clone(), "renews", TTL / 3 + DETECTION_TIME + RESUME_TIME));
+    running.spawn(follow(world.clone(), watches.clone(), "watches", PING_DETECTION_TIME + RESUME_TIME));
     for _ in 0..3 {
         // All members are in use again before the next one fails.
-        sleep(Duration::from_secs(15) + chance::millis(1..5000)).await;
-        let (member, duration) = (chance::number(0..world.cluster.members()), chance::millis(3000..30_000));
-        settle.send_replace(Instant::now() + NOTICED + ELECTION);
-        match chance::number(0..5) {
+        sleep(Duration::from_secs(15) + random::millis(1..5000)).await;
+        let (member, duration) = (random::number(0..world.cluster.members()), random::millis(3000..30_000));
+        settle.send_replace(Instant::now() + DETECTION_TIME + ELECTION_TIME);
+        match random::number(0..5) {
             0 => world.cluster.freeze(member, duration),
             1 => world.cluster.freeze_and_refuse(member, duration),
             2 => world.cluster.kill(member, duration),
@@ -60,7 +60,7 @@ pub(super) async fn run(world: World) {
         sleep(duration).await;
     }
     if !lock.is_held() {
-        broken(format!("a lock was lost, although two members were well: {:?}", lock.loss_reason()));
+        violated(format!("a lock was lost, although two members were healthy: {:?}", lock.loss_reason()));
     }
     running.shutdown().await;
     drop(lock);
@@ -68,7 +68,7 @@ pub(super) async fn run(world: World) {
     // Members that were frozen may still have a write.
     sleep(Duration::from_secs(10)).await;
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// Reads and writes all the time. No read may fail, and no write that begins after `settled`.
@@ -77,24 +77,27 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
     loop {
         let (kv, settled) = (client.kv(), settled.clone());
         calls.spawn(async move {
-            let began = Instant::now();
+            let start_time = Instant::now();
             if let Err(error) = kv.get("k").await {
-                broken(format!("a read failed, although two members were well: {error}"));
+                violated(format!("a read failed, although two members were healthy: {error}"));
             }
-            let read = began.elapsed();
+            let read = start_time.elapsed();
             let written = kv.put("k", "v").await;
-            let all = began.elapsed();
-            if began < *settled.borrow() {
+            let all = start_time.elapsed();
+            if start_time < *settled.borrow() {
                 return;
             }
             if let Err(error) = written {
-                broken(format!("a write failed, long after the member: {error}"));
+                violated(format!("a write failed, long after the member: {error}"));
             }
-            if all > QUICK {
-                broken(format!("a read took {read:.1?} and a write {:.1?}, long after the member failed", all - read));
+            if all > MAX_LATENCY {
+                violated(format!(
+                    "a read took {read:.1?} and a write {:.1?}, long after the member failed",
+                    all - read
+                ));
             }
         });
-        sleep(chance::millis(1..MAX_PAUSE_MS)).await;
+        sleep(random::millis(1..MAX_PAUSE_MS)).await;
         while calls.try_join_next().is_some() {}
     }
 }
@@ -104,7 +107,7 @@ async fn follow(world: World, client: Client, name: &'static str, limit: Duratio
     let prefix = format!("{name}/");
     let mut watch = client.kv().watch(Range::prefix(prefix.as_str())).expect("the client is open");
     loop {
-        sleep(chance::millis(1..5000)).await;
+        sleep(random::millis(1..5000)).await;
         let (revision, since) = (world.cluster.change(&prefix, 0, false), Instant::now());
         let reported = async {
             loop {
@@ -115,15 +118,15 @@ async fn follow(world: World, client: Client, name: &'static str, limit: Duratio
                         return;
                     }
                     Ok(_) => {}
-                    Err(error) => say!("{name}: {error}"),
+                    Err(error) => trace!("{name}: {error}"),
                 }
             }
         };
         if timeout(limit, reported).await.is_err() {
-            broken(format!(
-                "the client that {name} is not told of a change for {limit:.1?}, although two members are well"
+            violated(format!(
+                "the client that {name} receives no change for {limit:.1?}, although two members are healthy"
             ));
         }
-        say!("{name}: told after {:.1?}", since.elapsed());
+        trace!("{name}: received after {:.1?}", since.elapsed());
     }
 }

@@ -6,16 +6,16 @@ use gocore_etcd_core::{ErrorKind, Range, WatchUpdate};
 use tokio::time::sleep;
 
 use crate::checks::history::{History, Watched};
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::checks::leftovers;
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 const PREFIX: &str = "/go-core/config/app/";
 
 /// A snapshot and a document each contain the keys of one revision, also if that is compacted between two pages.
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
-    let keys = chance::number(1001..1200);
+    let keys = random::number(1001..1200);
     for number in 0..keys {
         world.cluster.change(PREFIX, number, false);
     }
@@ -24,17 +24,17 @@ pub(super) async fn run(world: World) {
         loop {
             sleep(Duration::from_millis(1)).await;
             // In the order of keys, the first page ends with one below 999.
-            for number in [0, 999, chance::number(0..keys)] {
-                world.cluster.change(PREFIX, number, chance::happens(0.2));
+            for number in [0, 999, random::number(0..keys)] {
+                world.cluster.change(PREFIX, number, random::happens(0.2));
             }
-            if chance::happens(0.05) {
+            if random::happens(0.05) {
                 world.cluster.compact().await;
             }
         }
     };
     let reading = async {
         let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
-        let snapshot = watch.next().await.expect("etcd is well");
+        let snapshot = watch.next().await.expect("etcd is healthy");
         assert!(matches!(snapshot, WatchUpdate::Snapshot { .. }), "{snapshot:?}");
         Watched::new("the watch", PREFIX, &history).update(snapshot);
         drop(watch);
@@ -47,11 +47,11 @@ pub(super) async fn run(world: World) {
                     )
                 });
                 if history.state(PREFIX, document.revision()) != read.collect() {
-                    broken(format!("a document was loaded that etcd never had, at {}", document.revision()));
+                    violated(format!("a document was loaded that etcd never had, at {}", document.revision()));
                 }
             }
-            Err(error) if error.kind() == ErrorKind::Compacted => say!("{error}"),
-            Err(error) => broken(format!("etcd is well, but a load fails: {error}")),
+            Err(error) if error.kind() == ErrorKind::Compacted => trace!("{error}"),
+            Err(error) => violated(format!("etcd is healthy, but a load fails: {error}")),
         }
     };
     tokio::select! {
@@ -59,7 +59,7 @@ pub(super) async fn run(world: World) {
         () = reading => {}
         () = changing => {}
     }
-    client.close().await.expect("etcd is well");
+    client.close().await.expect("etcd is healthy");
     world.cluster.delete_all();
-    remains::nothing(&world);
+    leftovers::assert_none(&world);
 }

@@ -1,4 +1,4 @@
-//! etcd falls silent behind a proxy that answers pings itself, and the status says so in time.
+//! etcd falls silent behind a proxy that answers pings itself, and the status reports that in time.
 
 use std::time::Duration;
 
@@ -6,11 +6,11 @@ use gocore_etcd_core::{Client, Range};
 use tokio::time::{Instant, sleep};
 
 use crate::checks::history::{History, Watched};
-use crate::checks::remains;
-use crate::checks::staleness::{ON_THE_WAY, Staleness};
+use crate::checks::leftovers;
+use crate::checks::staleness::{Staleness, TRANSIT_TIME};
 use crate::network::Direction;
-use crate::world::{World, broken};
-use crate::{chance, say};
+use crate::world::{World, violated};
+use crate::{random, trace};
 
 const PREFIX: &str = "watched/";
 const NO_PINGS: Duration = Duration::from_secs(24 * 3600);
@@ -24,35 +24,35 @@ pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let connect = async |name| Client::connect(world.config(name).keep_alive(NO_PINGS, NO_PINGS)).await;
     let (watcher, idle) =
-        (connect("watcher").await.expect("etcd is well"), connect("idle").await.expect("etcd is well"));
+        (connect("watcher").await.expect("etcd is healthy"), connect("idle").await.expect("etcd is healthy"));
     let mut watch = watcher.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
     let mut watched = Watched::new("the watch", PREFIX, &history);
-    let mut staleness = Staleness::new("the watch", PREFIX, &history, ON_THE_WAY);
+    let mut staleness = Staleness::new("the watch", PREFIX, &history, TRANSIT_TIME);
     let watching = async {
         loop {
             tokio::select! {
                 biased;
                 update = watch.next() => watched.update(update.expect("the user may read")),
-                () = sleep(ON_THE_WAY) => staleness.check(&watcher.status().watches[0], watched.seen()),
+                () = sleep(TRANSIT_TIME) => staleness.check(&watcher.status().watches[0], watched.seen()),
             }
         }
     };
     let failing = async {
         for _ in 0..2 {
-            calm(&[&watcher, &idle], chance::millis(100..15_000)).await;
-            let (duration, since) = (chance::millis(2000..40_000), Instant::now());
+            assert_no_failure(&[&watcher, &idle], random::millis(100..15_000)).await;
+            let (duration, since) = (random::millis(2000..40_000), Instant::now());
             let is_total = silence(&world, duration);
-            sleep(chance::millis(1..2000)).await;
-            world.cluster.change(PREFIX, chance::number(0..3), false);
+            sleep(random::millis(1..2000)).await;
+            world.cluster.change(PREFIX, random::number(0..3), false);
             if is_total && duration > DISCONNECTED {
                 sleep(DISCONNECTED - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {
-                    broken(format!("a client is connected, but etcd has been silent for {DISCONNECTED:?}"));
+                    violated(format!("a client is connected, but etcd has been silent for {DISCONNECTED:?}"));
                 }
             }
             sleep(duration + RECOVERED - since.elapsed()).await;
         }
-        calm(&[&watcher, &idle], Duration::from_secs(1)).await;
+        assert_no_failure(&[&watcher, &idle], Duration::from_secs(1)).await;
     };
     tokio::select! {
         biased;
@@ -61,20 +61,20 @@ pub(super) async fn run(world: World) {
     }
     watched.end();
     for client in [watcher, idle] {
-        client.close().await.expect("etcd is well");
+        client.close().await.expect("etcd is healthy");
         if client.status().connected {
-            broken("a client is connected after it was closed".to_owned());
+            violated("a client is connected after it was closed".to_owned());
         }
     }
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 /// Lets nothing arrive from some members. Returns whether that concerns all.
 fn silence(world: &World, duration: Duration) -> bool {
     let members = world.cluster.members();
-    let silent: Vec<_> = if chance::happens(0.5) { (0..members).collect() } else { vec![chance::number(0..members)] };
-    let direction = if chance::happens(0.5) { Direction::ToClient } else { Direction::ToMember };
+    let silent: Vec<_> = if random::happens(0.5) { (0..members).collect() } else { vec![random::number(0..members)] };
+    let direction = if random::happens(0.5) { Direction::ToClient } else { Direction::ToMember };
     for (client, member) in
         ["watcher", "idle"].into_iter().flat_map(|client| silent.iter().map(move |at| (client, *at)))
     {
@@ -83,15 +83,15 @@ fn silence(world: &World, duration: Duration) -> bool {
     silent.len() == members
 }
 
-/// Waits, and checks that nobody reports a failure meanwhile.
-async fn calm(clients: &[&Client], duration: Duration) {
-    say!("nothing happens for {duration:.1?}");
+/// Waits, and checks that no client reports a failure meanwhile.
+async fn assert_no_failure(clients: &[&Client], duration: Duration) {
+    trace!("nothing happens for {duration:.1?}");
     let end = Instant::now() + duration;
     while Instant::now() < end {
-        sleep(ON_THE_WAY).await;
+        sleep(TRANSIT_TIME).await;
         for status in clients.iter().map(|client| client.status()) {
             if !status.connected || status.watches.iter().any(|watch| watch.state != "current") {
-                return broken(format!("etcd is well, but the status is {status:?}"));
+                return violated(format!("etcd is healthy, but the status is {status:?}"));
             }
         }
     }

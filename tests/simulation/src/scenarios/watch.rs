@@ -7,23 +7,23 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::checks::history::{History, Watched};
-use crate::checks::remains;
+use crate::checks::leftovers;
 use crate::checks::staleness::{Staleness, UNNOTICED};
 use crate::world::World;
-use crate::{chance, faults, say};
+use crate::{faults, random, trace};
 
 const PREFIX: &str = "watched/";
 
 /// Watchers, and writers that are not affected by the faults of their network.
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
-    let clients: Vec<_> = (0..chance::number(1..4)).map(|number| format!("client{number}")).collect();
-    let faulty = chance::millis(5_000..60_000);
+    let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
+    let faulty = random::millis(5_000..60_000);
     // The longest fault, the longest pause between two attempts, and time to read everything.
     let end = Instant::now() + faulty + Duration::from_secs(60);
     let mut running = JoinSet::new();
     for name in &clients {
-        for number in 0..chance::number(1..4) {
+        for number in 0..random::number(1..4) {
             let observing = observe(world.clone(), name.clone(), format!("{name}/{number}"), history.clone(), end);
             running.spawn(world.process(name).run(observing));
         }
@@ -32,21 +32,21 @@ pub(super) async fn run(world: World) {
     let writing = async {
         let until = Instant::now() + faulty;
         while Instant::now() < until {
-            sleep(chance::millis(1..3000)).await;
-            for _ in 0..chance::number(1..5) {
-                writer.cluster.change(PREFIX, chance::number(0..6), chance::happens(0.3));
+            sleep(random::millis(1..3000)).await;
+            for _ in 0..random::number(1..5) {
+                writer.cluster.change(PREFIX, random::number(0..6), random::happens(0.3));
             }
         }
     };
     tokio::join!(writing, faults::inject(&world, &clients, faulty));
     running.join_all().await;
     world.cluster.delete_all();
-    remains::none(&world).await;
+    leftovers::assert_none_after_ttl(&world).await;
 }
 
 async fn observe(world: World, client: String, name: String, history: History, end: Instant) {
     let client = world.client(&client).await;
-    sleep(chance::millis(1..5000)).await;
+    sleep(random::millis(1..5000)).await;
     let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
     let mut watched = Watched::new(&name, PREFIX, &history);
     let mut staleness = Staleness::new(&name, PREFIX, &history, UNNOTICED);
@@ -55,7 +55,7 @@ async fn observe(world: World, client: String, name: String, history: History, e
             biased;
             update = watch.next() => match update {
                 Ok(update) => watched.update(update),
-                Err(error) => say!("{name}: {error}"),
+                Err(error) => trace!("{name}: {error}"),
             },
             () = sleep_until(end) => break,
             () = sleep(Duration::from_millis(250)) => {
@@ -63,8 +63,8 @@ async fn observe(world: World, client: String, name: String, history: History, e
                 continue;
             }
         }
-        if chance::happens(0.1) {
-            sleep(chance::millis(1..5000)).await;
+        if random::happens(0.1) {
+            sleep(random::millis(1..5000)).await;
         }
     }
     watched.end();

@@ -8,9 +8,9 @@ use etcd_client::proto::{PbEvent, PbWatchRequest, PbWatchRequestUnion, PbWatchRe
 use tokio::time::{Instant, sleep_until};
 
 use super::Member;
-use crate::chance;
-use crate::grpc::{Answers, Gone, Requests};
-use crate::refusal::{self, Refusal};
+use crate::grpc::{Disconnected, Requests, Responses};
+use crate::random;
+use crate::rpc_error::{self, RpcError};
 use crate::store::{Store, contains};
 use crate::users::KeyRange;
 
@@ -27,9 +27,13 @@ struct Watch {
     created: Option<Instant>,
 }
 
-pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: Answers) -> Result<(), Gone> {
+pub(super) async fn serve(
+    member: Member,
+    mut requests: Requests,
+    mut responses: Responses,
+) -> Result<(), Disconnected> {
     if member.cluster.has_lost_leader(member.member) {
-        return answers.finish(Err(refusal::NO_LEADER));
+        return responses.finish(Err(rpc_error::NO_LEADER));
     }
     let mut without_leader = pin!(member.cluster.without_leader(member.member));
     let mut applied = member.cluster.applied(member.member);
@@ -47,17 +51,17 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                 }
                 watch.created = None;
                 let created = PbWatchResponse { created: true, ..member.response(*id, revision) };
-                answers.send(&created)?;
+                responses.send(&created)?;
             }
             if watch.seen + 1 < member.cluster.store(Store::compacted) {
                 cancelled.push(*id);
                 continue;
             }
-            watch.send_changes(*id, &member, revision, &mut answers)?;
+            watch.send_changes(*id, &member, revision, &mut responses)?;
             if watch.notifies_progress {
                 let due = watch.quiet_since + member.cluster.progress_interval();
                 if due <= now {
-                    answers.send(&member.response(*id, revision))?;
+                    responses.send(&member.response(*id, revision))?;
                     watch.quiet_since = now;
                 }
                 wake_at = wake_at.min(watch.quiet_since + member.cluster.progress_interval());
@@ -66,21 +70,21 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
         for id in cancelled {
             watches.remove(&id);
             let compact_revision = member.cluster.store(Store::compacted);
-            let reason = refusal::COMPACTED.text.to_owned();
+            let reason = rpc_error::COMPACTED.text.to_owned();
             let mut end = PbWatchResponse { canceled: true, compact_revision, ..member.response(id, 0) };
             end.cancel_reason = reason;
-            answers.send(&end)?;
+            responses.send(&end)?;
         }
         let request = tokio::select! {
             biased;
-            () = &mut without_leader => break Err(refusal::NO_LEADER),
+            () = &mut without_leader => break Err(rpc_error::NO_LEADER),
             request = requests.next::<PbWatchRequest>() => request,
             _ = applied.changed() => continue,
             () = sleep_until(wake_at) => continue,
         };
         match request {
             None => break Ok(()),
-            Some(Err(refusal)) => break Err(refusal),
+            Some(Err(rpc_error)) => break Err(rpc_error),
             Some(Ok(PbWatchRequest { request_union: Some(request) })) => match request {
                 PbWatchRequestUnion::CreateRequest(create) => {
                     let range = KeyRange(create.key.clone(), create.range_end.clone());
@@ -89,9 +93,9 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                     if permitted.is_err() || is_empty {
                         let mut refused =
                             PbWatchResponse { created: true, canceled: true, ..member.response(-1, revision) };
-                        refused.cancel_reason =
-                            permitted.map_or_else(Refusal::in_words, |_| "mvcc: watcher range is empty".to_owned());
-                        answers.send(&refused)?;
+                        refused.cancel_reason = permitted
+                            .map_or_else(RpcError::cancel_reason, |_| "mvcc: watcher range is empty".to_owned());
+                        responses.send(&refused)?;
                         continue;
                     }
                     let id = match create.watch_id {
@@ -100,7 +104,7 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                     };
                     let seen = if create.start_revision > 0 { create.start_revision - 1 } else { revision };
                     // A proxy may answer creations out of order.
-                    let late = if chance::happens(0.2) { chance::millis(1..100) } else { Duration::ZERO };
+                    let late = if random::happens(0.2) { random::millis(1..100) } else { Duration::ZERO };
                     let watch = Watch {
                         key: create.key,
                         end: create.range_end,
@@ -115,26 +119,32 @@ pub(super) async fn serve(member: Member, mut requests: Requests, mut answers: A
                 }
                 PbWatchRequestUnion::CancelRequest(cancel) => {
                     if watches.remove(&cancel.watch_id).is_some() {
-                        answers
+                        responses
                             .send(&PbWatchResponse { canceled: true, ..member.response(cancel.watch_id, revision) })?;
                     }
                 }
                 PbWatchRequestUnion::ProgressRequest(_) => {
                     // etcd does not answer if there is no watch, or if one starts after the revision of the store.
                     if !watches.is_empty() && watches.values().all(|watch| watch.start <= revision) {
-                        answers.send(&member.response(-1, revision))?;
+                        responses.send(&member.response(-1, revision))?;
                     }
                 }
             },
             Some(Ok(_)) => {}
         }
     };
-    answers.finish(ended)
+    responses.finish(ended)
 }
 
 impl Watch {
     /// Sends the changes up to `revision`, those of one revision in one message.
-    fn send_changes(&mut self, id: i64, member: &Member, revision: i64, answers: &mut Answers) -> Result<(), Gone> {
+    fn send_changes(
+        &mut self,
+        id: i64,
+        member: &Member,
+        revision: i64,
+        responses: &mut Responses,
+    ) -> Result<(), Disconnected> {
         if self.seen >= revision {
             return Ok(());
         }
@@ -149,7 +159,7 @@ impl Watch {
             events.iter_mut().for_each(|event| event.prev_kv = None);
         }
         self.quiet_since = Instant::now();
-        answers.send(&PbWatchResponse { events, ..member.response(id, revision) })
+        responses.send(&PbWatchResponse { events, ..member.response(id, revision) })
     }
 }
 

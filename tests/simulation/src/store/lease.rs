@@ -1,4 +1,4 @@
-//! Leases: how long each lives, and the keys that end with it.
+//! Leases: how long each lives, and the keys that are attached to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use etcd_client::proto::{
 use tokio::time::Instant;
 
 use super::Store;
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 
 /// The shortest TTL that etcd grants with its default timeouts, and the longest, in seconds.
 const MIN_TTL: i64 = 2;
@@ -59,12 +59,16 @@ impl Leases {
 }
 
 impl Store {
-    pub(crate) fn grant(&mut self, request: &PbLeaseGrantRequest, tick: Tick) -> Result<PbLeaseGrantResponse, Refusal> {
+    pub(crate) fn grant(
+        &mut self,
+        request: &PbLeaseGrantRequest,
+        tick: Tick,
+    ) -> Result<PbLeaseGrantResponse, RpcError> {
         if request.ttl > MAX_TTL {
-            return Err(refusal::TTL_TOO_LARGE);
+            return Err(rpc_error::TTL_TOO_LARGE);
         }
         if request.id != 0 && self.leases.contains(request.id) {
-            return Err(refusal::LEASE_EXISTS);
+            return Err(rpc_error::LEASE_EXISTS);
         }
         let free = (1..).find(|id| !self.leases.contains(*id)).unwrap_or(1);
         let (id, ttl) = (if request.id == 0 { free } else { request.id }, request.ttl.max(MIN_TTL));
@@ -72,9 +76,9 @@ impl Store {
         Ok(PbLeaseGrantResponse { header: None, id, ttl, error: String::new() })
     }
 
-    /// Ends a lease, and deletes its keys in one revision.
-    pub(crate) fn revoke(&mut self, id: i64) -> Result<(), Refusal> {
-        let lease = self.leases.0.remove(&id).ok_or(refusal::LEASE_NOT_FOUND)?;
+    /// Revokes a lease, and deletes its keys in one revision.
+    pub(crate) fn revoke(&mut self, id: i64) -> Result<(), RpcError> {
+        let lease = self.leases.0.remove(&id).ok_or(rpc_error::LEASE_NOT_FOUND)?;
         self.commit(|store, revision| {
             for key in lease.keys {
                 store.delete_at(&PbDeleteRequest { key, ..Default::default() }, revision);

@@ -8,7 +8,7 @@ use etcd_client::proto::{
 };
 
 use super::{Store, contains};
-use crate::refusal::{self, Refusal};
+use crate::rpc_error::{self, RpcError};
 
 /// How many operations a path through nested transactions may have.
 const MAX_OPERATIONS: usize = 128;
@@ -24,7 +24,7 @@ impl Store {
     }
 
     /// Runs a transaction. One that only reads sees the store at the revision `now`.
-    pub(crate) fn txn(&mut self, request: &PbTxnRequest, now: i64) -> Result<PbTxnResponse, Refusal> {
+    pub(crate) fn txn(&mut self, request: &PbTxnRequest, now: i64) -> Result<PbTxnResponse, RpcError> {
         check_size(request, MAX_OPERATIONS)?;
         check_keys(&request.success)?;
         check_keys(&request.failure)?;
@@ -36,7 +36,7 @@ impl Store {
     }
 
     /// Refuses the whole transaction if an operation of a chosen branch would fail.
-    fn check_path(&self, request: &PbTxnRequest) -> Result<(), Refusal> {
+    fn check_path(&self, request: &PbTxnRequest) -> Result<(), RpcError> {
         for operation in self.branch(request, self.revision).1 {
             match &operation.request {
                 Some(PbTxnOpRequest::RequestPut(put)) => self.check_put(put)?,
@@ -52,7 +52,7 @@ impl Store {
         (succeeded, if succeeded { &request.success } else { &request.failure })
     }
 
-    fn run(&mut self, request: &PbTxnRequest, revision: i64) -> Result<PbTxnResponse, Refusal> {
+    fn run(&mut self, request: &PbTxnRequest, revision: i64) -> Result<PbTxnResponse, RpcError> {
         let (succeeded, branch) = self.branch(request, revision);
         let mut responses = Vec::with_capacity(branch.len());
         for operation in branch {
@@ -69,7 +69,7 @@ impl Store {
                     answer.header = Some(PbResponseHeader::default());
                     PbTxnOpResponse::ResponseTxn(answer)
                 }
-                None => return Err(refusal::EMPTY_KEY),
+                None => return Err(rpc_error::EMPTY_KEY),
             };
             responses.push(PbResponseOp { response: Some(response) });
         }
@@ -105,9 +105,9 @@ fn is(compare: &PbCompare, kv: &PbKeyValue) -> bool {
     }
 }
 
-fn check_size(request: &PbTxnRequest, limit: usize) -> Result<(), Refusal> {
+fn check_size(request: &PbTxnRequest, limit: usize) -> Result<(), RpcError> {
     let widest = request.compare.len().max(request.success.len()).max(request.failure.len());
-    let rest = limit.checked_sub(widest).ok_or(refusal::TOO_MANY_OPERATIONS)?;
+    let rest = limit.checked_sub(widest).ok_or(rpc_error::TOO_MANY_OPERATIONS)?;
     for operation in request.success.iter().chain(&request.failure) {
         if let Some(PbTxnOpRequest::RequestTxn(inner)) = &operation.request {
             check_size(inner, rest)?;
@@ -119,9 +119,9 @@ fn check_size(request: &PbTxnRequest, limit: usize) -> Result<(), Refusal> {
 /// The keys that a branch puts, and the ranges that it deletes.
 type Touched = (BTreeSet<Vec<u8>>, Vec<(Vec<u8>, Vec<u8>)>);
 
-/// Refuses a branch that changes a key twice. The two branches of a transaction inside it exclude each other. Like etcd,
-/// this compares what a transaction inside puts with the deletes beside it and in transactions before it.
-fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, Refusal> {
+/// Refuses a branch that changes a key twice. The two branches of a transaction inside it exclude each other. Like
+/// etcd, this compares what a transaction inside puts with the deletes beside it and in transactions before it.
+fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, RpcError> {
     let is_deleted =
         |deletes: &[(Vec<u8>, Vec<u8>)], key: &[u8]| deletes.iter().any(|(start, end)| contains(start, end, key));
     let (mut puts, mut deletes): Touched = Default::default();
@@ -135,7 +135,7 @@ fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, Refusal> {
             let (then, otherwise) = (check_keys(&inner.success)?, check_keys(&inner.failure)?);
             let both: BTreeSet<_> = then.0.into_iter().chain(otherwise.0).collect();
             if both.iter().any(|key| puts.contains(key) || is_deleted(&deletes, key)) {
-                return Err(refusal::DUPLICATE_KEY);
+                return Err(rpc_error::DUPLICATE_KEY);
             }
             puts.extend(both);
             deletes.extend(then.1.into_iter().chain(otherwise.1));
@@ -145,7 +145,7 @@ fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, Refusal> {
         if let Some(PbTxnOpRequest::RequestPut(put)) = &operation.request
             && (is_deleted(&deletes, &put.key) || !puts.insert(put.key.clone()))
         {
-            return Err(refusal::DUPLICATE_KEY);
+            return Err(rpc_error::DUPLICATE_KEY);
         }
     }
     Ok((puts, deletes))

@@ -1,7 +1,7 @@
 //! The tests in simulated time.
 #![cfg(simulation)]
 
-mod conforms;
-mod mistakes;
-mod repeats;
+mod conformance;
+mod determinism;
+mod mutations;
 mod schedules;

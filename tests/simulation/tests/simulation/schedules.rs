@@ -9,41 +9,41 @@ use gocore_etcd_simulation::world::Options;
 
 /// The seed of the first schedule. The same ones run every time, so that a failure belongs to a change of the code.
 /// `cargo xtask simulate` draws new ones.
-const FIRST: u64 = 1;
-/// How many schedules run, and after which time no more begin.
+const FIRST_SEED: u64 = 1;
+/// How many schedules run, and after which time no more are started.
 const SCHEDULES: u64 = 1000;
-const LIMIT: Duration = Duration::from_secs(60);
+const MAX_DURATION: Duration = Duration::from_secs(60);
 
 #[test]
 fn every_guarantee_holds_in_random_schedules() {
-    let (began, next) = (Instant::now(), AtomicU64::new(0));
+    let (start_time, next) = (Instant::now(), AtomicU64::new(0));
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                while began.elapsed() < LIMIT {
+                while start_time.elapsed() < MAX_DURATION {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     if number >= SCHEDULES {
                         return;
                     }
-                    holds(scenarios::ALL[number as usize % scenarios::ALL.len()], FIRST + number);
+                    assert_passes(scenarios::ALL[number as usize % scenarios::ALL.len()], FIRST_SEED + number);
                 }
             });
         }
     });
-    println!("{} schedules in {:.1?}", next.into_inner().min(SCHEDULES), began.elapsed());
+    println!("{} schedules in {:.1?}", next.into_inner().min(SCHEDULES), start_time.elapsed());
 }
 
 #[test]
 fn every_guarantee_holds_in_schedules_that_once_failed() {
     for (scenario, seed, why) in FAILED {
         println!("{scenario}, seed {seed}: {why}");
-        holds(Scenario::named(scenario).expect("its scenario exists"), *seed);
+        assert_passes(Scenario::named(scenario).expect("its scenario exists"), *seed);
     }
 }
 
-fn holds(scenario: Scenario, seed: u64) {
+fn assert_passes(scenario: Scenario, seed: u64) {
     let name = scenario.name;
-    if let Some(promise) = scenario.run(&Options { seed, ..Default::default() }).broken {
-        panic!("{promise}\ntold by: cargo xtask simulate --scenario {name} --seed {seed}");
+    if let Some(violation) = scenario.run(&Options { seed, ..Default::default() }).violation {
+        panic!("{violation}\nto reproduce: cargo xtask simulate --scenario {name} --seed {seed}");
     }
 }

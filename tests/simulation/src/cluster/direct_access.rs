@@ -1,4 +1,4 @@
-//! What scenarios do to the store without a client, and what they look at.
+//! Reads and writes of the store that bypass the API, for scenarios.
 
 use etcd_client::proto::{PbDeleteRequest, PbPutRequest, PbRangeRequest};
 

@@ -6,25 +6,26 @@ use etcd_client::proto::PbRangeRequest;
 
 use crate::log;
 use crate::store::Store;
-use crate::world::{World, broken};
+use crate::world::{World, violated};
 
 /// How long to listen for clients that have closed.
 const SILENCE: Duration = Duration::from_secs(40);
 
 /// Checks that etcd has no key and no lease of a client, and that no client sends anything any more.
-pub async fn none(world: &World) {
-    // What was closed while etcd was away ends with its TTL, which is at most 15 s, or more if the leader has changed.
+pub async fn assert_none_after_ttl(world: &World) {
+    // What was closed while etcd was unavailable expires with its TTL, which is at most 15 s, or more if the leader has
+    // changed.
     tokio::time::sleep(SILENCE).await;
     let messages = log::messages();
     tokio::time::sleep(SILENCE).await;
     if log::messages() > messages {
-        broken(format!("all clients have closed, but there were {} messages", log::messages() - messages));
+        violated(format!("all clients have closed, but there were {} messages", log::messages() - messages));
     }
-    nothing(world);
+    assert_none(world);
 }
 
 /// Checks that etcd has no key and no lease of a client at this moment.
-pub fn nothing(world: &World) {
+pub fn assert_none(world: &World) {
     let everything = PbRangeRequest { key: vec![0], range_end: vec![0], ..Default::default() };
     let (kvs, leases) = world.cluster.store(|store: &Store| {
         let range = store.range(&everything, store.revision());
@@ -32,6 +33,6 @@ pub fn nothing(world: &World) {
     });
     let keys: Vec<_> = kvs.iter().map(|kv| String::from_utf8_lossy(&kv.key)).collect();
     if !keys.is_empty() || leases > 0 {
-        broken(format!("all clients have closed, but {leases} leases and these keys are left: {keys:?}"));
+        violated(format!("all clients have closed, but {leases} leases and these keys are left: {keys:?}"));
     }
 }

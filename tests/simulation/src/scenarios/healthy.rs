@@ -1,4 +1,4 @@
-//! Locks while nothing is wrong but what users and operators do.
+//! Locks without faults of etcd or the network, with actions of users and operators.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,13 +7,13 @@ use gocore_etcd_core::{Client, ErrorKind, Lock};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::limits::within;
-use crate::checks::remains;
-use crate::world::{World, broken};
-use crate::{chance, machine, say};
+use crate::checks::leftovers;
+use crate::checks::timeouts::within;
+use crate::world::{World, violated};
+use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
-/// In calm, everything takes a few requests.
+/// Without faults, everything takes a few requests.
 const SOON: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.
@@ -28,9 +28,9 @@ pub(super) async fn run(world: World) {
         clients.push((client, own));
     }
     let [(alice, of_alice), (bob, _), (carol, _)] = &clients[..] else { return };
-    sleep(chance::millis(1..3 * TTL.as_millis() as u64)).await;
+    sleep(random::millis(1..3 * TTL.as_millis() as u64)).await;
 
-    say!("alice owns x, bob and carol wait, and bob gives up");
+    trace!("alice owns x, bob and carol wait, and bob gives up");
     let owned = Arc::new(lock(alice, "x").await);
     exclusion.owns("alice", &owned);
     let second = tokio::spawn(timeout(SOON, wait(bob, "x")));
@@ -39,68 +39,68 @@ pub(super) async fn run(world: World) {
     second.await.expect("no panic").expect_err("alice owns it");
     sleep(SOON).await;
     if third.is_finished() {
-        broken("carol owns x, because bob, who was before her, has given up".to_owned());
+        violated("carol owns x, because bob, who was before her, has given up".to_owned());
     }
-    say!("alice releases it");
+    trace!("alice releases it");
     let since = Instant::now();
-    if chance::happens(0.5) {
-        within(SOON, "unlock", owned.unlock()).await.expect("etcd is well");
+    if random::happens(0.5) {
+        within(SOON, "unlock", owned.unlock()).await.expect("etcd is healthy");
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
     exclusion.owns("carol", &owned);
     if since.elapsed() > SOON {
-        broken(format!("carol waits for {:.1?} after the release", since.elapsed()));
+        violated(format!("carol waits for {:.1?} after the release", since.elapsed()));
     }
 
-    say!("bob takes over from alice while he enters the queue");
+    trace!("bob takes over from alice while he enters the queue");
     for _ in 0..10 {
         let owned = lock(alice, "w").await;
         let next = tokio::spawn(timeout(2 * SOON, wait(bob, "w")));
-        sleep(chance::millis(1..8)).await;
+        sleep(random::millis(1..8)).await;
         drop(owned);
         if next.await.expect("no panic").is_err() {
-            broken("alice has released w, but bob does not get it".to_owned());
+            violated("alice has released w, but bob does not get it".to_owned());
         }
     }
 
-    say!("an operator deletes the key of carol");
+    trace!("an operator deletes the key of carol");
     sleep(SOON).await;
     let since = Instant::now();
     exclusion.forget(&*owned);
-    delete_by_hand(&world, &owned);
+    delete_as_operator(&world, &owned);
     let put = owned.put("y", "must not be written").await;
     if !put.as_ref().is_err_and(|error| error.kind() == ErrorKind::Lost) {
-        broken(format!("carol writes as the owner, but she is none any more: {put:?}"));
+        violated(format!("carol writes as the owner, although she has lost the lock: {put:?}"));
     }
     let other = Arc::new(lock(alice, "z").await);
     sleep(SOON).await;
-    delete_by_hand(&world, &other);
+    delete_as_operator(&world, &other);
     if timeout(2 * SOON, other.lost()).await.is_err() {
-        broken("the key of a lock was deleted by hand, and its owner does not know".to_owned());
+        violated("the key of a lock was deleted by an operator, and its owner does not know".to_owned());
     }
-    say!("it took {:.1?}", since.elapsed());
+    trace!("it took {:.1?}", since.elapsed());
 
     sleep(4 * TTL).await;
     if !of_alice.is_held() {
-        broken(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
+        violated(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
     }
     for (client, _) in &clients {
-        within(SOON, "close", client.close()).await.expect("etcd is well");
+        within(SOON, "close", client.close()).await.expect("etcd is healthy");
     }
-    remains::nothing(&world);
+    leftovers::assert_none(&world);
 }
 
 async fn lock(client: &Client, key: &str) -> Lock {
-    within(SOON, "a free lock", client.lock(key, TTL)).await.expect("etcd is well")
+    within(SOON, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
 }
 
 fn wait(client: &Client, key: &'static str) -> impl Future<Output = Lock> + Send + 'static {
     let client = client.clone();
-    async move { client.lock(key, TTL).await.expect("etcd is well") }
+    async move { client.lock(key, TTL).await.expect("etcd is healthy") }
 }
 
 /// Deletes the owner's key, as `etcdctl del` does.
-fn delete_by_hand(world: &World, lock: &Lock) {
+fn delete_as_operator(world: &World, lock: &Lock) {
     world.cluster.delete_created_at(lock.token());
 }

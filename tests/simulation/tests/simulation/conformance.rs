@@ -1,4 +1,4 @@
-//! The model answers as etcd does.
+//! The model gives the same responses as etcd.
 
 use std::sync::mpsc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use gocore_etcd_simulation::world::{Options, World, run};
 use gocore_etcd_simulation::{Settings, conformance};
 
 #[test]
-fn the_model_answers_as_etcd() {
+fn the_model_responds_like_etcd() {
     let answers = asked(Settings::default(), |world| async move {
         let client = world.client("alice").await;
         Box::pin(conformance::answers(client.raw())).await
@@ -17,8 +17,9 @@ fn the_model_answers_as_etcd() {
 }
 
 #[test]
-fn the_model_answers_users_as_etcd() {
-    let settings = Settings { token: Some(Duration::from_secs(1)), rights: "/go-core/", ..Settings::default() };
+fn the_model_responds_like_etcd_with_authentication() {
+    let settings =
+        Settings { token: Some(Duration::from_secs(1)), permitted_prefix: "/go-core/", ..Settings::default() };
     let answers = asked(settings, |world| async move {
         let worker = world.client("alice").await;
         let nobody = Client::connect(world.config_without_user("nobody").lazy(true)).await.expect("it is lazy");
@@ -32,7 +33,7 @@ fn asked<F: Future<Output = String> + Send + 'static>(settings: Settings, ask: f
     let report = run(&Options::default(), settings, move |world| async move {
         sender.send(ask(world).await).expect("the test waits");
     });
-    assert_eq!(report.broken, None);
+    assert_eq!(report.violation, None);
     answers.recv().expect("answers")
 }
 

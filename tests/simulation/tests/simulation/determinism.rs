@@ -14,7 +14,7 @@ fn a_seed_repeats_every_message() {
                 assert_eq!(first, second, "{} with seed {seed}", scenario.name);
             }
             assert_eq!(first, second, "{} with seed {seed}", scenario.name);
-            assert_eq!(run(Detail::Sum).log.sum, first.log.sum, "recording changes nothing");
+            assert_eq!(run(Detail::Checksum).log.checksum, first.log.checksum, "recording changes nothing");
         }
     }
 }

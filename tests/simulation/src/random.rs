@@ -1,4 +1,4 @@
-//! The random numbers of a simulated world, apart from those that the library draws.
+//! The random numbers of a simulated world, separate from those of the library.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -24,7 +24,7 @@ pub fn number(range: Range<usize>) -> usize {
     RNG.with_borrow_mut(|rng| rng.usize(range))
 }
 
-/// A time from `range`, in milliseconds. Short ones are as frequent as long ones, of whatever magnitude.
+/// A duration from `range`, in milliseconds, with a log-uniform distribution.
 pub fn millis(range: Range<u64>) -> Duration {
     let (from, to) = (range.start.max(1) as f64, range.end.max(2) as f64);
     let drawn = RNG.with_borrow_mut(|rng| from * (to / from).powf(rng.f64()));

@@ -1,0 +1,32 @@
+//! Mutation testing: the deliberate bugs that can be switched on in the library, and the search for a schedule that
+//! finds one.
+
+mod table;
+
+pub use table::{ALL, Mutation};
+
+use crate::scenarios::Scenario;
+use crate::world::Options;
+
+/// How many schedules to try for each mutation. Most are found by one of the first ten.
+const MAX_SCHEDULES: u64 = 500;
+
+/// Each mutation once, also if it changes several places.
+pub fn distinct() -> impl Iterator<Item = &'static Mutation> {
+    ALL.chunk_by(|first, second| first.name == second.name).map(|entries| &entries[0])
+}
+
+impl Mutation {
+    /// The first seed with which the mutation violates a guarantee, and the violation.
+    ///
+    /// # Panics
+    /// If its scenario does not exist.
+    pub fn find(&self) -> Option<(u64, String)> {
+        let scenario = Scenario::named(self.scenario).expect("the mutation's scenario exists");
+        (0..MAX_SCHEDULES).find_map(|seed| {
+            let run = |mutation| scenario.run(&Options { seed, mutation, ..Default::default() }).violation;
+            // Without the mutation, the same schedule must pass.
+            run(Some(self.name)).filter(|_| run(None).is_none()).map(|violation| (seed, violation))
+        })
+    }
+}

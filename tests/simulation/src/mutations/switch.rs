@@ -1,0 +1,14 @@
+// Not a module of this crate: xtask appends this file to `simulation.rs` in the copy of the core.
+
+thread_local! {
+    static MUTATION: std::cell::Cell<Option<&'static str>> = const { std::cell::Cell::new(None) };
+}
+
+/// Selects the mutation that is active on this thread.
+pub fn set_mutation(name: Option<&'static str>) {
+    MUTATION.set(name);
+}
+
+pub(crate) fn is_mutated(name: &str) -> bool {
+    MUTATION.get() == Some(name)
+}

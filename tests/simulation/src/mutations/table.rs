@@ -1,0 +1,380 @@
+//! The mutations: deliberate bugs, which show that the simulation's checks can fail.
+//!
+//! `xtask/src/simulate/mutated_core.rs` includes this file too. It applies all mutations to one copy of the core, in
+//! which each is off until it is selected. `cargo test --package xtask mutation` checks that they still apply.
+
+/// A replacement in a file of the core.
+pub struct Mutation {
+    /// The argument of `--mutation`. Adjacent entries with the same name are switched on together.
+    pub name: &'static str,
+    /// The scenario that finds it.
+    pub scenario: &'static str,
+    /// The path below `core/src`.
+    pub file: &'static str,
+    /// Must occur exactly once in the file.
+    pub old: &'static str,
+    /// Replaces `old`, with as many lines. `MUTATED` is true while this mutation is selected; otherwise the code must
+    /// behave like `old`.
+    pub new: &'static str,
+}
+
+/// All mutations, sorted by name.
+pub const ALL: &[Mutation] = &[
+    Mutation {
+        name: "all-requests-at-once",
+        scenario: "services",
+        file: "concurrency_limit.rs",
+        old: "self.in_flight < self.limit",
+        new: "self.in_flight < self.limit || MUTATED",
+    },
+    Mutation {
+        name: "any-cluster-used",
+        scenario: "addresses",
+        file: "transport/our_cluster.rs",
+        old: "found == ours",
+        new: "found == ours || MUTATED",
+    },
+    Mutation {
+        name: "any-incarnation-deleted",
+        scenario: "late",
+        file: "session/deletion.rs",
+        old: "revision.saturating_add(1)",
+        new: "if MUTATED { i64::MAX } else { revision.saturating_add(1) }",
+    },
+    Mutation {
+        name: "change-skipped-at-resume",
+        scenario: "watch",
+        file: "watch/cursor.rs",
+        old: "self.next.saturating_sub(1).max(1)",
+        new: "self.next.saturating_sub(1).max(1) + 2 * i64::from(MUTATED)",
+    },
+    Mutation {
+        name: "change-told-again-at-resume",
+        scenario: "watch",
+        file: "watch/cursor.rs",
+        old: "change.revision() >= self.next",
+        new: "change.revision() >= self.next || MUTATED",
+    },
+    Mutation {
+        name: "closed-without-cleanup",
+        scenario: "healthy",
+        file: "tasks.rs",
+        old: "self.0.tracker.close();",
+        new: "self.0.tracker.close(); if MUTATED { self.0.terminated.cancel(); }",
+    },
+    Mutation {
+        name: "current-while-disconnected",
+        scenario: "status",
+        file: "watch/staleness.rs",
+        old: "self.connected_at = None",
+        new: "self.connected_at = self.connected_at.filter(|_| MUTATED)",
+    },
+    Mutation {
+        name: "deleted-instance-not-written-again",
+        scenario: "discovery",
+        file: "publisher/ownership.rs",
+        old: "let Some(kv) = key else {",
+        new: "let Some(kv) = key else { if MUTATED { return Found::Ours(self.seen); }",
+    },
+    Mutation {
+        name: "document-saved-over-a-newer-one",
+        scenario: "config",
+        file: "config/etcd/plan.rs",
+        old: "let removed =",
+        new: "if MUTATED { txn = Txn::new(); } let removed =",
+    },
+    Mutation {
+        name: "doubt-not-reported",
+        scenario: "kv",
+        file: "transport/retry_policy.rs",
+        old: "(self.uncertain || sent > 0)",
+        new: "(self.uncertain || sent > 0) && !MUTATED",
+    },
+    Mutation {
+        name: "entry-not-withdrawn",
+        scenario: "healthy",
+        file: "contender/queue_entry.rs",
+        old: "if self.presence == Presence::Absent {\n            return;",
+        new: "if self.presence == Presence::Absent || MUTATED {\n            return;",
+    },
+    Mutation {
+        name: "fence-not-checked",
+        scenario: "late",
+        file: "contender/queue_entry/entering.rs",
+        old: "Cmp::Equal, fence",
+        new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { 0 } else { fence }",
+    },
+    Mutation {
+        name: "fence-not-raised",
+        scenario: "late",
+        file: "session.rs",
+        old: "let revision = put_record(&kv_client, &self.0",
+        new: "if MUTATED { return Ok(()); } let revision = put_record(&kv_client, &self.0",
+    },
+    Mutation {
+        name: "gap-before-a-watch-ignored",
+        scenario: "healthy",
+        file: "watch/cursor.rs",
+        old: "message.revision > known",
+        new: "message.revision > known && !MUTATED",
+    },
+    Mutation {
+        name: "given-up-for-an-old-token",
+        scenario: "healthy",
+        file: "transport/call.rs",
+        old: "renewals == MAX_RENEWALS",
+        new: "renewals == MAX_RENEWALS || MUTATED",
+    },
+    Mutation {
+        name: "history-recorded-over-a-newer-one",
+        scenario: "history",
+        file: "config/etcd/history/record.rs",
+        old: "(log.unchanged(keys),",
+        new: "(if MUTATED { Vec::new() } else { log.unchanged(keys) },",
+    },
+    Mutation {
+        name: "idle-client-not-probed",
+        scenario: "status",
+        file: "transport/idle_probe.rs",
+        old: "fastrand::choice(&healthy)",
+        new: "fastrand::choice(&healthy).filter(|_| !MUTATED)",
+    },
+    Mutation {
+        name: "instance-not-registered-again",
+        scenario: "services",
+        file: "publisher/task.rs",
+        old: "found = self.until_changed().await;",
+        new: "found = self.until_changed().await; \
+              if MUTATED && found == Found::Outdated && !self.tasks.is_closing() { \
+                  self.shared.until(|status| status.is_ended.then_some(())).await; \
+              }",
+    },
+    Mutation {
+        name: "instance-taken-from-another",
+        scenario: "discovery",
+        file: "publisher/task.rs",
+        old: "Basis::At(revision) => put",
+        new: "Basis::At(_) if MUTATED => put.otherwise(Op::get(key)), Basis::At(revision) => put",
+    },
+    Mutation {
+        name: "lease-counted-from-the-answer",
+        scenario: "loss",
+        file: "lease.rs",
+        old: "let until = sent.plus",
+        new: "let sent = if MUTATED { now } else { sent }; let until = sent.plus",
+    },
+    Mutation {
+        name: "lease-held-until-a-timer-ends-it",
+        scenario: "loss",
+        file: "lease.rs",
+        old: "BootTime::now().as_nanos() < until",
+        new: "BootTime::now().as_nanos() < until || MUTATED",
+    },
+    Mutation {
+        name: "lease-not-revoked",
+        scenario: "healthy",
+        file: "lease/leases.rs",
+        old: "!= Some(UNKNOWN)",
+        new: "!= Some(UNKNOWN) && !MUTATED",
+    },
+    Mutation {
+        name: "lease-of-another-adopted",
+        scenario: "healthy",
+        file: "lease/leases.rs",
+        old: "Ttl::granted(granted?.ttl)",
+        new: "match granted { \
+                  Err(error) if MUTATED && error.kind() == ErrorKind::AlreadyExists => ttl, \
+                  granted => Ttl::granted(granted?.ttl), \
+              }",
+    },
+    Mutation {
+        name: "lease-renewed-late",
+        scenario: "healthy",
+        file: "lease/renewals.rs",
+        old: "jittered(ttl / 3)",
+        new: "jittered(if MUTATED { ttl } else { ttl / 3 })",
+    },
+    Mutation {
+        name: "lease-without-margin",
+        scenario: "loss",
+        file: "lease.rs",
+        old: "(self.duration() / 50)",
+        new: "if MUTATED { return Duration::ZERO; } (self.duration() / 50)",
+    },
+    Mutation {
+        name: "misdirected-connection-kept",
+        scenario: "addresses",
+        file: "transport/probe.rs",
+        old: "if first.is_misdirected",
+        new: "if first.is_misdirected && !MUTATED",
+    },
+    Mutation {
+        name: "misdirected-connection-kept",
+        scenario: "addresses",
+        file: "transport/router.rs",
+        old: "if class.is_stream() {\n        endpoint.replace",
+        new: "if class.is_stream() && !MUTATED {\n        endpoint.replace",
+    },
+    Mutation {
+        name: "name-free-before-its-key-is-gone",
+        scenario: "lock",
+        file: "contender/queue_entry.rs",
+        old: "let withdrawal =",
+        new: "let name = (!MUTATED).then_some(name); let withdrawal =",
+    },
+    Mutation {
+        name: "new-token-not-used",
+        scenario: "healthy",
+        file: "transport/token.rs",
+        old: "header(op, granted)?",
+        new: "if MUTATED { self.current().header.clone() } else { header(op, granted)? }",
+    },
+    Mutation {
+        name: "old-identity-comes-back",
+        scenario: "late",
+        file: "contender/owner/writes.rs",
+        old: "Cmp::Equal, *seen",
+        new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { 0 } else { *seen }",
+    },
+    Mutation {
+        name: "one-name-for-all-contenders",
+        scenario: "lock",
+        file: "session/names.rs",
+        old: "taken.insert(number);",
+        new: "let number = if MUTATED { 0 } else { number }; taken.insert(number);",
+    },
+    Mutation {
+        name: "one-permit-too-many",
+        scenario: "shared",
+        file: "contender/mode.rs",
+        old: "=> limit as usize,",
+        new: "=> limit as usize + usize::from(MUTATED),",
+    },
+    Mutation {
+        name: "overwritten-instance-not-written-again",
+        scenario: "discovery",
+        file: "publisher/ownership.rs",
+        old: "is_newest = kv.value == *self.value",
+        new: "is_newest = kv.value == *self.value || MUTATED",
+    },
+    Mutation {
+        name: "own-key-not-watched",
+        scenario: "healthy",
+        file: "contender/owner.rs",
+        old: "sleep(WATCH_DELAY)",
+        new: "sleep(if MUTATED { Duration::MAX } else { WATCH_DELAY })",
+    },
+    Mutation {
+        name: "owner-without-a-lease",
+        scenario: "loss",
+        file: "contender/owner.rs",
+        old: "if !lease.is_held()",
+        new: "if !lease.is_held() && !MUTATED",
+    },
+    Mutation {
+        name: "page-of-a-newer-revision",
+        scenario: "pages",
+        file: "range.rs",
+        old: "next.revision == 0",
+        new: "next.revision == 0 && !MUTATED",
+    },
+    Mutation {
+        name: "period-claimed-twice",
+        scenario: "job",
+        file: "lock/job/store.rs",
+        old: "Cmp::Equal, revision",
+        new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { -1 } else { revision }",
+    },
+    Mutation {
+        name: "reader-ignores-a-writer",
+        scenario: "shared",
+        file: "contender/mode.rs",
+        old: "Some(writer) =>",
+        new: "Some(_) if self == Self::Shared && MUTATED => Vec::new(), Some(writer) =>",
+    },
+    Mutation {
+        name: "request-without-a-deadline",
+        scenario: "kv",
+        file: "kv_client.rs",
+        old: "self.deadline.min(Deadline::after(self.request_timeout))",
+        new: "if MUTATED { self.deadline } else { self.deadline.min(Deadline::after(self.request_timeout)) }",
+    },
+    Mutation {
+        name: "silence-not-counted-in-the-age",
+        scenario: "status",
+        file: "watch/stream.rs",
+        old: "(heartbeat.heard_at())",
+        new: "(if MUTATED { now } else { heartbeat.heard_at() })",
+    },
+    Mutation {
+        name: "silent-read-left-alone",
+        scenario: "member",
+        file: "transport/retry_policy.rs",
+        old: "_ if self.in_flight >= MAX_ATTEMPTS",
+        new: "_ if self.in_flight > 0 && self.kind.is_read() && MUTATED => RetryDecision::Wait, \
+              _ if self.in_flight >= MAX_ATTEMPTS",
+    },
+    Mutation {
+        name: "silent-watch-stream-kept",
+        scenario: "status",
+        file: "watch/stream.rs",
+        old: ".is_receiving()",
+        new: ".is_receiving() || MUTATED",
+    },
+    Mutation {
+        name: "slow-write-repeated",
+        scenario: "services",
+        file: "transport/retry_policy.rs",
+        old: "!are_unresponsive",
+        new: "!are_unresponsive && !MUTATED",
+    },
+    Mutation {
+        name: "snapshot-changes-no-instance",
+        scenario: "discovery",
+        file: "discovery/instance_tracker.rs",
+        old: "let mut events",
+        new: "kvs.retain(|kv| !(MUTATED && self.entries.contains_key(&kv.key))); let mut events",
+    },
+    Mutation {
+        name: "snapshot-removes-no-instance",
+        scenario: "discovery",
+        file: "discovery/instance_tracker.rs",
+        old: "gone.iter()",
+        new: "gone.iter().filter(|_| !MUTATED)",
+    },
+    Mutation {
+        name: "turn-not-confirmed",
+        scenario: "healthy",
+        file: "contender/queue_entry/turn.rs",
+        old: "someone_left = true;",
+        new: "if MUTATED { return Ok(()); } someone_left = true;",
+    },
+    Mutation {
+        name: "unlock-without-a-delete",
+        scenario: "healthy",
+        file: "contender/queue_entry.rs",
+        old: "let result = kv_client.commit(",
+        new: "if MUTATED { self.presence = Presence::Absent; return Ok(true); } let result = kv_client.commit(",
+    },
+    Mutation {
+        name: "watch-silent-after-a-compaction",
+        scenario: "watch",
+        file: "watch/consumer.rs",
+        old: "Taken::Overtaken(why) =>",
+        new: "Taken::Overtaken(_) if MUTATED => std::future::pending().await, Taken::Overtaken(why) =>",
+    },
+    Mutation {
+        name: "write-of-an-owner-not-guarded",
+        scenario: "healthy",
+        file: "contender/owner/writes.rs",
+        old: "Txn::new().guarded_by(self.guard())",
+        new: "(if MUTATED { Txn::new() } else { Txn::new().guarded_by(self.guard()) })",
+    },
+    Mutation {
+        name: "write-sent-again",
+        scenario: "kv",
+        file: "transport/retry_policy.rs",
+        old: "_ if self.kind == CallKind::Write",
+        new: "_ if self.kind == CallKind::Write && !MUTATED",
+    },
+];
