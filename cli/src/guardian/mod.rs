@@ -202,6 +202,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_guardian_that_was_killed_is_noticed_also_if_it_had_orders_left() {
+        let _children = tree::CHILDREN.lock().await;
         for has_orders in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
             let mut guardian = Forked(ours).connect().unwrap();

@@ -15,6 +15,10 @@ const MAX_PID: i32 = 1 << 22;
 /// How many process ids after our own are tried first.
 const NEAR_PIDS: i32 = 1 << 16;
 
+/// Held by the tests that start processes or call [`kill_all`], which would kill and reap those of other tests.
+#[cfg(test)]
+pub(super) static CHILDREN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// Makes this process the parent of every process below it whose own parent has ended.
 pub(super) fn adopt_orphans() -> io::Result<()> {
     #[cfg(target_os = "linux")]

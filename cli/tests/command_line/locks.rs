@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use gocore_etcd_core::Range;
+use gocore_etcd_core::{Lock, Range};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::story::SOON;
 
@@ -14,6 +14,15 @@ const WITH_DAEMON: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &)
 
 async fn waiting_for_lock(shell: &Shell) -> usize {
     shell.client.kv().list(Range::prefix(shell.client.key(["locks"]))).await.unwrap().kvs.len()
+}
+
+async fn next_owner(shell: &Shell) -> Lock {
+    let next = shell.client.lock("a", Duration::from_secs(30));
+    tokio::time::timeout(SOON, next).await.expect("the lock is released").unwrap()
+}
+
+fn exists(pid: i32) -> bool {
+    fs::exists(format!("/proc/{pid}")).unwrap()
 }
 
 #[tokio::test]
@@ -42,11 +51,13 @@ async fn a_taken_lock_is_75_after_the_time_limit() {
 #[tokio::test]
 async fn daemons_end_with_the_command_and_before_the_lock() {
     let shell = Shell::open().await;
-    let mut job = shell.start(&["lock", "a", "--grace", "0", "--", "sh", "-c", "setsid sleep 1000 & echo started"]);
-    assert_eq!(job.line().await, "started");
-    job.silence().await;
+    // The daemon ignores SIGTERM, so it lives for the grace period after the command has exited.
+    let mut job =
+        shell.start(&["lock", "a", "--grace", "1", "--", "sh", "-c", "trap '' TERM; setsid sleep 1000 & echo $!"]);
+    let daemon = job.line().await.parse().unwrap();
+    let _next = next_owner(&shell).await;
+    assert!(!exists(daemon), "the daemon runs while the next owner has the lock");
     assert_eq!(job.ended().await.code(), Some(0));
-    assert_eq!(waiting_for_lock(&shell).await, 0);
 }
 
 #[tokio::test]
@@ -76,14 +87,13 @@ async fn all_processes_end_when_gocore_etcd_or_its_guardian_is_killed() {
 #[tokio::test]
 async fn a_stopped_gocore_etcd_does_not_keep_its_command_longer_than_its_lock() {
     let shell = Shell::open().await;
-    let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "sh", "-c", "echo ready; exec sleep 1000"]);
-    assert_eq!(job.line().await, "ready");
+    let mut job = shell.start(&["lock", "a", "--ttl", "4", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
+    let command = job.line().await.parse().unwrap();
     // As Ctrl-Z does.
     Job::signal(-job.pid(), libc::SIGTSTP);
-    let next = shell.client.lock("a", Duration::from_secs(2));
-    let _next = tokio::time::timeout(SOON, next).await.expect("the lock ends").unwrap();
+    let _next = next_owner(&shell).await;
+    assert!(!exists(command), "the command exists while the next owner has the lock");
     Job::signal(job.pid(), libc::SIGCONT);
-    job.silence().await;
     assert_eq!(job.ended().await.code(), Some(76));
 }
 
@@ -121,7 +131,7 @@ async fn a_signal_after_the_end_of_the_command_does_not_stop_the_release() {
     // So that it finds the end of the command and the signal at the same time.
     Job::signal(job.pid(), libc::SIGSTOP);
     Job::signal(command, libc::SIGKILL);
-    let ended = async || (!fs::exists(format!("/proc/{command}")).unwrap()).then_some(());
+    let ended = async || (!exists(command)).then_some(());
     eventually(SOON, "the command ends", ended).await;
     proxy.hold_requests();
     Job::signal(job.pid(), libc::SIGTERM);
@@ -135,20 +145,22 @@ async fn a_signal_after_the_end_of_the_command_does_not_stop_the_release() {
 
 #[tokio::test]
 async fn waiting_goes_on_after_an_outage_that_is_longer_than_the_ttl() {
-    let shell = Shell::open().await;
-    let held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
-    let (shell, proxy) = shell.set("ETCDCTL_COMMAND_TIMEOUT", "300ms").behind_proxy();
-    let mut job = shell.start(&["lock", "a", "--ttl", "1", "--", "echo", "started"]);
-    let queued = async || (waiting_for_lock(&shell).await == 2).then_some(());
-    eventually(SOON, "it waits", queued).await;
+    let (shell, proxy) = Shell::with_own_server().await.set("ETCDCTL_COMMAND_TIMEOUT", "3s").behind_proxy();
+    // An owner without a watch.
+    let owner = shell.client.key(["locks", "a", "1"]);
+    shell.client.kv().put(&*owner, "").await.unwrap();
+    let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "echo", "started"]);
+    // Its key alone would not show that it has received etcd's response. It watches its session and the owner.
+    let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
+    eventually(SOON, "it waits", is_waiting).await;
     proxy.cut();
-    // First the place in the queue is lost, then etcd is still away.
+    // First the place in the queue is lost, then etcd is still unavailable.
     for _ in 0..2 {
         let message = job.message().await;
         assert!(message.contains("trying again: "), "{message:?}");
     }
     proxy.pass();
-    held.unlock().await.unwrap();
+    shell.client.kv().delete(&*owner).await.unwrap();
     assert_eq!(job.line().await, "started");
     assert_eq!(job.ended().await.code(), Some(0));
 }

@@ -38,6 +38,15 @@ impl Shell {
             None => Arc::new(Server::plain().await),
         };
         *shared = Arc::downgrade(&server);
+        Self::on(server).await
+    }
+
+    /// A shell with a server that no other test uses, so that the server's metrics show what this test does.
+    pub(crate) async fn with_own_server() -> Self {
+        Self::on(Arc::new(Server::plain().await)).await
+    }
+
+    async fn on(server: Arc<Server>) -> Self {
         let prefix = format!("/shell-{}", PREFIXES.fetch_add(1, Ordering::Relaxed));
         let client = Client::connect(ClientConfig::new([server.endpoint()]).prefix(&prefix)).await.expect("connect");
         let variables = vec![("ETCDCTL_ENDPOINTS", server.endpoint()), ("GOCORE_ETCD_PREFIX", prefix)];
