@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use crate::client_config::{Address, ClientConfig};
 use crate::error::{Error, ErrorKind};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 
@@ -230,13 +230,13 @@ impl CachedRange {
         handle.writer().confirm(at);
     }
 
-    /// What a manager has accepted last. None once etcd has answered, unless `after_an_answer` allows it.
+    /// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it.
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn last_accepted(&self, after_an_answer: bool) -> Option<Cached> {
+    pub(crate) async fn last_accepted(&self, after_an_response: bool) -> Option<Cached> {
         let handle = self.0.clone()?;
-        let read = tokio::task::spawn_blocking(move || fallback::last_accepted(&handle, after_an_answer)).await;
+        let read = tokio::task::spawn_blocking(move || fallback::last_accepted(&handle, after_an_response)).await;
         let read = read.unwrap_or_else(|error| Err(error.to_string()));
         read.inspect_err(|why| tracing::warn!(why, "the last accepted configuration cannot be used")).ok()?
     }

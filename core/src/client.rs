@@ -11,10 +11,9 @@ use crate::client_config::ClientConfig;
 use crate::contender::ContenderQueue;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
-use crate::kv_client::{GetBatcher, KvClient};
-use crate::lease::Leases;
+use crate::kv_client::{GetBatcher, KvClient, Range};
+use crate::lease_client::LeaseClient;
 use crate::publisher::Publishers;
-use crate::range::Range;
 use crate::session::Sessions;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
@@ -25,7 +24,7 @@ mod client_status;
 
 /// How long closing may take. Releasing what is held takes one request; an unavailable etcd must not keep a program
 /// from ending.
-const CLOSE_LIMIT: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of an etcd cluster. Cheap to clone; all clones share one client.
 ///
@@ -52,7 +51,7 @@ struct Handle {
     transport: Transport,
     kv_client: KvClient,
     get_batcher: GetBatcher,
-    leases: Leases,
+    leases: LeaseClient,
     watches: Watches,
     contenders: ContenderQueue,
     publishers: Publishers,
@@ -85,7 +84,7 @@ impl Client {
         transport.monitor().metrics().set_labels(&config.metric_labels);
 
         let kv_client = KvClient::new(transport.clone(), tasks.clone(), config.request_timeout);
-        let leases = Leases::new(kv_client.clone(), tasks.clone());
+        let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
         let watches = Watches::new(kv_client.clone(), tasks.clone());
         let sessions =
             Sessions::new(kv_client.clone(), tasks.clone(), leases.clone(), watches.clone(), keyspace.clone());
@@ -178,7 +177,7 @@ impl Client {
     /// Safe: when the future is dropped, closing continues in the background, within the same limit.
     pub async fn close(&self) -> Result<()> {
         // Tasks that were stopped at the limit need a moment to end.
-        self.close_within(CLOSE_LIMIT + Duration::from_secs(1)).await
+        self.close_within(CLOSE_TIMEOUT + Duration::from_secs(1)).await
     }
 
     /// [`Client::close`], but waits for at most `limit`, which may be less than 5 s. This call is enough for a service
@@ -200,8 +199,8 @@ impl Client {
     /// # }
     /// ```
     pub async fn close_within(&self, limit: Duration) -> Result<()> {
-        self.0.tasks.shut_down(CLOSE_LIMIT);
-        if Deadline::after(limit).limit(self.0.tasks.ended()).await.is_ok() && self.0.tasks.gave_everything_back() {
+        self.0.tasks.shut_down(CLOSE_TIMEOUT);
+        if Deadline::after(limit).limit(self.0.tasks.ended()).await.is_ok() && self.0.tasks.released_everything() {
             return Ok(());
         }
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);
@@ -239,7 +238,7 @@ impl Client {
     }
 
     /// The leases that this client renews. ([`Client::leases`] is for leases that users renew.)
-    pub(crate) fn renewed_leases(&self) -> &Leases {
+    pub(crate) fn lease_client(&self) -> &LeaseClient {
         &self.0.leases
     }
 
@@ -263,7 +262,7 @@ impl Client {
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.tasks.shut_down(CLOSE_LIMIT);
+        self.tasks.shut_down(CLOSE_TIMEOUT);
     }
 }
 

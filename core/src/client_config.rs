@@ -221,7 +221,7 @@ impl ClientConfig {
     pub(crate) fn resolve(&self) -> Result<Resolved> {
         let mut problems = Vec::new();
         let addresses = address::parse_all(&self.endpoints, self.tls.is_some(), &mut problems);
-        self.check_texts(&mut problems);
+        self.check_strings(&mut problems);
         self.check_durations(&mut problems);
         let uses_tls = addresses.iter().any(Address::is_tls);
         let tls = match &self.tls {
@@ -243,7 +243,7 @@ impl ClientConfig {
         Ok(Resolved { addresses, tls })
     }
 
-    fn check_texts(&self, problems: &mut Vec<String>) {
+    fn check_strings(&self, problems: &mut Vec<String>) {
         if self.prefix.contains('\0') {
             problems.push("prefix: must not contain NUL".to_string());
         }
@@ -301,7 +301,7 @@ fn or_default(duration: Duration, default: Duration) -> Duration {
 
 impl fmt::Debug for ClientConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let endpoints: Vec<_> = self.endpoints.iter().map(|endpoint| address::shown(endpoint)).collect();
+        let endpoints: Vec<_> = self.endpoints.iter().map(|endpoint| address::redacted(endpoint)).collect();
         f.debug_struct("ClientConfig")
             .field("endpoints", &endpoints)
             .field("prefix", &self.prefix)

@@ -8,8 +8,7 @@ use std::time::Duration;
 pub use self::member::{Member, MemberStatus};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KvClient, Range};
 use crate::transport::CallKind;
 use crate::wire::{CompactionRequest, MemberListRequest};
 
@@ -85,8 +84,8 @@ impl Cluster {
         let members = members(&kv_client, false).await?;
         let asked: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
         let asking = async { Ok(Box::pin(kv_client.transport().member_status(&asked, deadline)).await) };
-        let answers = kv_client.pass(&AtomicBool::new(false), false, asking).await?;
-        Ok(members.into_iter().zip(answers).map(|(member, answer)| MemberStatus::new(member, answer)).collect())
+        let responses = kv_client.unless_closing(&AtomicBool::new(false), false, asking).await?;
+        Ok(members.into_iter().zip(responses).map(|(member, response)| MemberStatus::new(member, response)).collect())
     }
 
     /// The current revision of the store. It includes every write that was finished before.
@@ -119,7 +118,7 @@ impl Cluster {
             return Err(Error::invalid(OP, "revision", "must be above 0"));
         }
         let kv_client = self.kv_client.clone().named(OP);
-        match kv_client.ask(&CompactionRequest { revision }, &[], CallKind::Repeatable).await {
+        match kv_client.call(&CompactionRequest { revision }, &[], CallKind::Repeatable).await {
             Err(error) if error.kind() != ErrorKind::Compacted => Err(error),
             _ => Ok(()),
         }
@@ -127,7 +126,7 @@ impl Cluster {
 }
 
 async fn members(kv_client: &KvClient, linearizable: bool) -> Result<Vec<Member>> {
-    let list = kv_client.ask(&MemberListRequest { linearizable }, &[], CallKind::Read).await?;
+    let list = kv_client.call(&MemberListRequest { linearizable }, &[], CallKind::Read).await?;
     let mut members: Vec<_> = list.members.into_iter().map(Member::new).collect();
     members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
     Ok(members)

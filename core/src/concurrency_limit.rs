@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use crate::error::Result;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::jittered;
 
 /// The pause after a failure.
@@ -37,10 +37,10 @@ impl ConcurrencyLimit {
     /// # Cancel safety
     /// As safe as `work` itself.
     pub(crate) async fn run<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
-        let turn = self.turn().await;
+        let permit = self.permit().await;
         let result = work.await;
         let failed = result.as_ref().is_err_and(|error| error.is_retryable());
-        let pause = locked(&self.state).ended(turn.cuts, failed);
+        let pause = locked(&self.state).ended(permit.reductions, failed);
         if let Some(pause) = pause {
             tokio::time::sleep(jittered(pause)).await;
         }
@@ -52,10 +52,10 @@ impl ConcurrencyLimit {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn turn(&self) -> Turn<'_> {
+    pub(crate) async fn permit(&self) -> Permit<'_> {
         loop {
-            if let Some(cuts) = locked(&self.state).begin() {
-                return Turn { limit: self, cuts };
+            if let Some(reductions) = locked(&self.state).begin() {
+                return Permit { limit: self, reductions };
             }
             self.free.notified().await;
         }
@@ -63,13 +63,13 @@ impl ConcurrencyLimit {
 }
 
 /// Work that counts as in flight until this is dropped.
-pub(crate) struct Turn<'a> {
+pub(crate) struct Permit<'a> {
     limit: &'a ConcurrencyLimit,
     /// The number of cuts when it began.
-    cuts: u32,
+    reductions: u32,
 }
 
-impl Drop for Turn<'_> {
+impl Drop for Permit<'_> {
     fn drop(&mut self) {
         // Each call wakes the next one that waits. If fewer wait, one of the later ones looks once more than needed.
         for _ in 0..locked(&self.limit.state).left() {
@@ -85,24 +85,24 @@ struct State {
     limit: u32,
     in_flight: u32,
     /// How often the limit was cut.
-    cuts: u32,
+    reductions: u32,
     pause: Duration,
 }
 
 impl State {
     fn new(max: u32) -> Self {
-        Self { max, limit: max, in_flight: 0, cuts: 0, pause: MIN_PAUSE }
+        Self { max, limit: max, in_flight: 0, reductions: 0, pause: MIN_PAUSE }
     }
 
     /// Begins another piece of work and returns the number of cuts so far. None if the limit is reached.
     fn begin(&mut self) -> Option<u32> {
         let fits = self.in_flight < self.limit;
         self.in_flight += u32::from(fits);
-        fits.then_some(self.cuts)
+        fits.then_some(self.reductions)
     }
 
-    /// Adapts the limit to the result of work that began after `cuts` cuts. After a failure, returns how long to pause.
-    fn ended(&mut self, cuts: u32, failed: bool) -> Option<Duration> {
+    /// Adapts the limit to the result of work that began after `reductions` cuts. After a failure, returns how long to pause.
+    fn ended(&mut self, reductions: u32, failed: bool) -> Option<Duration> {
         if !failed {
             self.limit = (self.limit + 1).min(self.max);
             self.pause = MIN_PAUSE;
@@ -110,8 +110,8 @@ impl State {
         }
         let pause = self.pause;
         // What was in flight together fails together, and counts as one failure.
-        if cuts == self.cuts {
-            self.cuts = self.cuts.wrapping_add(1);
+        if reductions == self.reductions {
+            self.reductions = self.reductions.wrapping_add(1);
             self.limit = (self.limit / 2).max(1);
             self.pause = (pause * 2).min(MAX_PAUSE);
         }

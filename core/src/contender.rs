@@ -27,9 +27,8 @@
 use tracing::Instrument;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::kv_client::KvClient;
-use crate::lease::Ttl;
+use crate::kv_client::{KeyValue, KvClient};
+use crate::lease_client::Ttl;
 use crate::monitoring::{Kind, operation_span};
 use crate::session::Sessions;
 use crate::tasks::Tasks;
@@ -105,7 +104,7 @@ impl ContenderQueue {
     /// As for [`ContenderQueue::acquire`].
     pub(crate) async fn try_acquire(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         loop {
-            let trying = Box::pin(self.look_and_queue(request)).instrument(operation_span(request.op, request.key));
+            let trying = Box::pin(self.queue_if_free(request)).instrument(operation_span(request.op, request.key));
             match trying.await {
                 // The revision of the first read was compacted before the second. If the queue was entered, the entry
                 // is withdrawn.
@@ -128,7 +127,7 @@ impl ContenderQueue {
         }
     }
 
-    async fn look_and_queue(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
+    async fn queue_if_free(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         let queue = format!("{}/", request.key);
         let kv_client = self.kv_client.clone().named(request.op).until(request.deadline);
         request.deadline.limit(self.withdrawals.finished(&queue)).await.map_err(|_| {

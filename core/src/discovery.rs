@@ -30,10 +30,9 @@ use tracing::Instrument;
 use crate::client::Client;
 use crate::descriptor::{Descriptor, ServiceEntry};
 use crate::error::{Error, Result};
-use crate::key_value::KeyValue;
 use crate::keyspace;
+use crate::kv_client::{KeyValue, Range};
 use crate::monitoring::operation_span;
-use crate::range::Range;
 use crate::time::BootTime;
 
 mod cached_instances;

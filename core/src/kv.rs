@@ -22,20 +22,19 @@ use std::time::Duration;
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-pub use crate::key_value::{KeyValue, Listing, PutOptions, PutResult};
-use crate::kv_client::KvClient;
-use crate::range::Range;
+pub use crate::kv_client::{KeyValue, Listing, PutOptions, PutResult};
+use crate::kv_client::{KvClient, Range, Txn, TxnResult};
 use crate::transport::CallKind;
-use crate::txn::{Txn, TxnResult};
 
 mod kv_view;
 mod kv_watch;
 mod presence;
-mod publication;
+mod publish;
 
 pub use self::kv_view::{KvView, KvViewChanges};
 pub use self::kv_watch::{Change, KvWatch, WatchOptions, WatchUpdate};
-pub use self::publication::{Publication, PublishOptions};
+pub use self::publish::PublishOptions;
+pub use crate::publication::Publication;
 
 /// Reads and writes keys: get, list, put, delete, transactions, watches. A handle that is cheap to clone and keeps its
 /// client alive.

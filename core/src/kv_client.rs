@@ -6,18 +6,23 @@ use std::time::Duration;
 use etcd_client::proto::{PbDeleteResponse, PbResponseHeader, PbTxnOpResponse, PbTxnResponse};
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::{KeyValue, Listing, PutResult, Snapshot};
-use crate::range::{Range, check_key, check_lease};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::{Call, CallKind, Transport};
-use crate::txn::{OpResult, Txn, TxnResult};
 use crate::wire::{PutRequest, Request};
 
 mod get_batch;
+mod key_value;
+mod range;
 mod slot;
+mod txn;
 
 pub(crate) use self::get_batch::GetBatcher;
+pub(crate) use self::key_value::Snapshot;
+pub use self::key_value::{KeyValue, Listing, PutOptions, PutResult};
+pub use self::range::{Order, Range};
+pub(crate) use self::range::{check_key, check_lease};
+pub use self::txn::{Cmp, Compare, Guard, Op, OpResult, Txn, TxnResult};
 
 /// How many keys are read with one request when a range may have any size: first `MIN_PAGE`, and then up to twice as many
 /// each time, as long as they probably have at most `PAGE_BYTES`. Larger pages are faster, because the server counts the
@@ -51,12 +56,12 @@ pub(crate) struct KvClient {
     deadline: Deadline,
     op: &'static str,
     /// Whether requests are still allowed while the client closes. They are, if they release something.
-    passes_closing: bool,
+    allowed_while_closing: bool,
 }
 
 impl KvClient {
     pub(crate) fn new(transport: Transport, tasks: Tasks, request_timeout: Duration) -> Self {
-        Self { transport, tasks, request_timeout, deadline: Deadline::NEVER, op: "kv", passes_closing: false }
+        Self { transport, tasks, request_timeout, deadline: Deadline::NEVER, op: "kv", allowed_while_closing: false }
     }
 
     /// Sets the operation's name, which errors contain.
@@ -79,7 +84,7 @@ impl KvClient {
 
     /// For requests that release something: they are also sent while the client closes.
     pub(crate) fn for_cleanup(mut self) -> Self {
-        self.passes_closing = true;
+        self.allowed_while_closing = true;
         self
     }
 
@@ -102,13 +107,13 @@ impl KvClient {
 
     /// Runs a request. Fails with `Closed` as soon as the client closes; `sent` then says whether a write may have been
     /// applied.
-    pub(crate) async fn pass<T>(
+    pub(crate) async fn unless_closing<T>(
         &self,
         sent: &AtomicBool,
         writes: bool,
         request: impl Future<Output = Result<T>>,
     ) -> Result<T> {
-        if self.passes_closing {
+        if self.allowed_while_closing {
             return request.await;
         }
         if self.tasks.is_closing() {
@@ -133,20 +138,20 @@ impl KvClient {
     }
 
     /// Sends one request, with the timeout that is set here.
-    pub(crate) async fn ask<R: Request>(&self, request: &R, key: &[u8], kind: CallKind) -> Result<R::Answer> {
-        self.ask_observed(request, key, kind, &AtomicBool::new(false)).await
+    pub(crate) async fn call<R: Request>(&self, request: &R, key: &[u8], kind: CallKind) -> Result<R::Response> {
+        self.call_observed(request, key, kind, &AtomicBool::new(false)).await
     }
 
-    /// As [`KvClient::ask`]. Sets `sent` once the request may have reached a server, also if the future is dropped.
-    pub(crate) async fn ask_observed<R: Request>(
+    /// As [`KvClient::call`]. Sets `sent` once the request may have reached a server, also if the future is dropped.
+    pub(crate) async fn call_observed<R: Request>(
         &self,
         request: &R,
         key: &[u8],
         kind: CallKind,
         sent: &AtomicBool,
-    ) -> Result<R::Answer> {
+    ) -> Result<R::Response> {
         let call = Call { op: self.op, key, deadline: self.deadline(), kind, sent: Some(sent) };
-        self.pass(sent, !kind.is_read(), self.transport.call(call, request)).await
+        self.unless_closing(sent, !kind.is_read(), self.transport.call(call, request)).await
     }
 
     pub(crate) async fn list(&self, range: Range) -> Result<Listing> {
@@ -156,14 +161,14 @@ impl KvClient {
     /// Reads a range with one request. Returns the id of the cluster too, or 0 if unknown.
     async fn read(&self, range: Range) -> Result<(Listing, u64)> {
         range.check(self.op)?;
-        let answer = self.ask(&range.to_get(), &range.key, CallKind::Read).await?;
+        let response = self.call(&range.to_get(), &range.key, CallKind::Read).await?;
         let listing = Listing {
-            revision: self.revision_of(answer.header.as_ref())?,
-            kvs: answer.kvs.into_iter().map(KeyValue::from).collect(),
-            count: u64::try_from(answer.count).unwrap_or(0),
-            more: answer.more,
+            revision: self.revision_of(response.header.as_ref())?,
+            kvs: response.kvs.into_iter().map(KeyValue::from).collect(),
+            count: u64::try_from(response.count).unwrap_or(0),
+            more: response.more,
         };
-        Ok((listing, answer.header.map_or(0, |header| header.cluster_id)))
+        Ok((listing, response.header.map_or(0, |header| header.cluster_id)))
     }
 
     /// Reads a range of any size, page by page, all at the same revision: that of the range if it has one, otherwise
@@ -216,10 +221,10 @@ impl KvClient {
     async fn send_put(&self, request: PutRequest, kind: CallKind) -> Result<PutResult> {
         check_key(self.op, &request.key)?;
         check_lease(self.op, request.lease)?;
-        let answer = self.ask(&request, &request.key, kind).await?;
+        let response = self.call(&request, &request.key, kind).await?;
         // The request was executed, even if the answer is malformed.
-        let revision = self.revision_of(answer.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
-        Ok(PutResult { revision, prev_kv: answer.prev_kv.map(KeyValue::from) })
+        let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
+        Ok(PutResult { revision, prev_kv: response.prev_kv.map(KeyValue::from) })
     }
 
     pub(crate) async fn delete(&self, range: Range) -> Result<u64> {
@@ -228,15 +233,15 @@ impl KvClient {
 
     /// Deletes a range. Returns the deleted keys with their values.
     pub(crate) async fn delete_with_prev(&self, range: Range) -> Result<Listing> {
-        let answer = self.send_delete(&range, true).await?;
-        let revision = self.revision_of(answer.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
-        let count = number_deleted(&answer);
-        Ok(Listing { kvs: answer.prev_kvs.into_iter().map(KeyValue::from).collect(), count, more: false, revision })
+        let response = self.send_delete(&range, true).await?;
+        let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
+        let count = number_deleted(&response);
+        Ok(Listing { kvs: response.prev_kvs.into_iter().map(KeyValue::from).collect(), count, more: false, revision })
     }
 
     async fn send_delete(&self, range: &Range, prev_kv: bool) -> Result<PbDeleteResponse> {
         range.check_delete(self.op)?;
-        self.ask(&range.to_delete(prev_kv), &range.key, CallKind::Write).await
+        self.call(&range.to_delete(prev_kv), &range.key, CallKind::Write).await
     }
 
     /// The caller sets `kind`, because only the caller knows whether the transaction may be sent twice.
@@ -244,14 +249,14 @@ impl KvClient {
         self.commit_observed(txn, kind, &AtomicBool::new(false)).await
     }
 
-    /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::ask_observed`] does.
+    /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_observed`] does.
     pub(crate) async fn commit_observed(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
         txn.check(self.op)?;
         let (writes, (then, otherwise)) = (!kind.is_read(), txn.branches());
         let key = txn.first_key().to_vec();
-        let answer = self.ask_observed(&txn.into_request(), &key, kind, sent).await?;
+        let response = self.call_observed(&txn.into_request(), &key, kind, sent).await?;
         // The request was executed, even if the answer is malformed.
-        let result = self.read_txn(answer, 0).map_err(|error| error.with_maybe_applied(writes))?;
+        let result = self.read_txn(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
         // The caller must not mistake a missing result for an absent key.
         if result.results.len() != if result.succeeded { then } else { otherwise } {
             return Err(self.malformed("an answer to more or fewer operations").with_maybe_applied(writes));
@@ -259,18 +264,18 @@ impl KvClient {
         Ok(result)
     }
 
-    fn read_txn(&self, answer: PbTxnResponse, depth: usize) -> Result<TxnResult> {
+    fn read_txn(&self, response: PbTxnResponse, depth: usize) -> Result<TxnResult> {
         // Only the outermost answer needs a header. No valid answer is nested deeper than its request.
         const MAX_DEPTH: usize = 32;
-        let revision = match answer.header {
+        let revision = match response.header {
             None if depth > 0 => 0,
             header => self.revision_of(header.as_ref())?,
         };
         if depth > MAX_DEPTH {
             return Err(self.malformed("an answer nested too deep"));
         }
-        let mut results = Vec::with_capacity(answer.responses.len());
-        for response in answer.responses {
+        let mut results = Vec::with_capacity(response.responses.len());
+        for response in response.responses {
             results.push(match response.response {
                 Some(PbTxnOpResponse::ResponsePut(_)) => OpResult::Put,
                 Some(PbTxnOpResponse::ResponseRange(range)) => {
@@ -281,7 +286,7 @@ impl KvClient {
                 None => return Err(self.malformed("an operation without an answer")),
             });
         }
-        Ok(TxnResult { succeeded: answer.succeeded, revision, results })
+        Ok(TxnResult { succeeded: response.succeeded, revision, results })
     }
 
     fn revision_of(&self, header: Option<&PbResponseHeader>) -> Result<i64> {
@@ -293,8 +298,8 @@ impl KvClient {
     }
 }
 
-fn number_deleted(answer: &PbDeleteResponse) -> u64 {
-    u64::try_from(answer.deleted).unwrap_or(0)
+fn number_deleted(response: &PbDeleteResponse) -> u64 {
+    u64::try_from(response.deleted).unwrap_or(0)
 }
 
 /// How many keys to read next, after this page.

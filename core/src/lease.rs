@@ -1,314 +1,167 @@
-//! Leases: granting, keeping alive, revoking.
-//!
-//! A [`Lease`] has a local deadline and needs no answer to know that it is lost. The server counts the TTL from the
-//! arrival of a renewal. We count it from the sending of the renewal, on a clock that also runs while the machine is
-//! suspended, and subtract a margin. So the local deadline always passes before the server expires the lease. The
-//! renewals of many leases share a few streams (`stream.rs`). `renewals.rs` decides without I/O what to send when.
-//! `leases.rs` grants and revokes.
-//!
-//! # Costs
-//! A grant or a revoke is one request and one raft proposal. A renewal is a message on an open stream: no request and
-//! no proposal.
+//! Leases for the user's own keys, which disappear together with the process that keeps the lease alive.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-use tokio::sync::futures::Notified;
+use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::leases::{Leases, revoke_once};
-use crate::error::{Error, Result};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::lease_client::{self, CLOSED, Purpose, Ttl};
 use crate::loss_reason::LossReason;
-use crate::monitoring::Describe;
-use crate::time::BootTime;
+use crate::monitoring::{Kind, Listed};
+use crate::time::Deadline;
 
-mod leases;
-mod random_id;
-mod renewable;
-mod renewals;
-mod stream;
+mod by_id;
 
-/// Why a lease was lost when its client was closed.
-pub(crate) const CLOSED: &str = "the client was closed";
+pub use self::by_id::{LeaseInfo, Leases};
 
-/// Why a lease was lost when the server said that it does not exist. It need not be revoked.
-pub(crate) const UNKNOWN: &str = "the server does not know the lease";
+const RELEASED: &str = "it was released";
 
-/// A time to live as etcd counts it: whole seconds, at least 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) struct Ttl(u32);
-
-impl Ttl {
-    /// The maximum. Leases are for keys that disappear soon after their owner. (etcd's own limit is 9,000,000,000 s.)
-    pub(crate) const MAX: Duration = Duration::from_secs(366 * 24 * 3600);
-
-    /// Zero selects `default`. Values below 1 s are raised to 1 s, and fractions are rounded up.
-    pub(crate) fn new(op: &'static str, given: Duration, default: Duration) -> Result<Self> {
-        let ttl = if given.is_zero() { default } else { given };
-        if ttl > Self::MAX {
-            let why = format!("is longer than {} days", Self::MAX.as_secs() / 86400);
-            return Err(Error::invalid(op, "ttl", why));
+impl Client {
+    /// Grants a lease and keeps it alive until it is released. Keys that are put under [`Lease::id`], for example with
+    /// [`Kv::put_under`](crate::Kv::put_under), are deleted when the lease ends.
+    ///
+    /// `ttl`: how long the lease and its keys remain after this process has died or lost its network connection. Values
+    /// below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then
+    /// applies. There is no default.
+    ///
+    /// 1 request, 1 proposal; then one message every third of the TTL.
+    ///
+    /// # Errors
+    /// InvalidArgument if `ttl` is zero or too long; nothing is sent then. DeadlineExceeded or Unavailable if etcd
+    /// cannot be reached. Closed if the client was closed.
+    ///
+    /// # Cancel safety
+    /// Safe: a lease that may have been granted is revoked in the background.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// use std::time::Duration;
+    ///
+    /// let lease = client.lease(Duration::from_secs(10)).await?;
+    /// client.kv().put_under(client.key(["online", "me"]), "since noon", lease.id()).await?;
+    /// lease.release().await // the key is gone
+    /// # }
+    /// ```
+    pub async fn lease(&self, ttl: Duration) -> Result<Lease> {
+        const OP: &str = "lease.grant";
+        if ttl.is_zero() {
+            return Err(Error::invalid(OP, "ttl", "must be above 0"));
         }
-        let rounded_up = ttl.as_secs() + u64::from(ttl.subsec_nanos() > 0);
-        Ok(Self(u32::try_from(rounded_up.max(1)).unwrap_or(u32::MAX)))
-    }
-
-    /// The TTL that the server granted. A value below 1 counts as 1.
-    fn granted(seconds: i64) -> Self {
-        Self(u32::try_from(seconds.max(1)).unwrap_or(u32::MAX))
-    }
-
-    fn seconds(self) -> i64 {
-        i64::from(self.0)
-    }
-
-    pub(crate) fn duration(self) -> Duration {
-        Duration::from_secs(u64::from(self.0))
-    }
-
-    /// How much earlier than the server we consider the lease lost. This allows for differences between the clocks and
-    /// for late timers.
-    fn margin(self) -> Duration {
-        (self.duration() / 50).clamp(Duration::from_millis(50), Duration::from_millis(500))
+        let ttl = Ttl::new(OP, ttl, ttl)?;
+        self.check_open(OP)?;
+        let kv_client = self.kv_client().clone().named(OP);
+        let lease = self.lease_client().grant(&kv_client, ttl, Purpose::Own).await?;
+        let listed = self.monitor().list(Kind::Lease, Arc::new(lease.clone()));
+        let (end, ended) = (CancellationToken::new(), watch::Sender::new(None));
+        let handle = Lease { lease, end, ended, released: OnceCell::new(), _listed: listed, client: self.clone() };
+        self.tasks().spawn_plain(handle.revoke_on_release());
+        Ok(handle)
     }
 }
 
-/// What a lease is for. Leases for different purposes never share a stream, so that ten thousand registrations cannot
-/// delay a lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
-    /// Locks and elections.
-    Exclusion,
-    /// The user's own keys.
-    Own,
-    /// Registered instances.
-    Registration,
-}
-
-impl Purpose {
-    /// Whether the lease is lost at its local deadline. An instance may stay too long without harm, so its lease is
-    /// lost only when the server says so. After an outage, one renewal then shows whether it must be registered again.
-    fn ends_at_deadline(self) -> bool {
-        self != Purpose::Registration
-    }
-}
-
-/// One lease and its local deadline. Clones share the same lease.
-#[derive(Clone, Debug)]
-pub(crate) struct Lease(Arc<State>);
-
-#[derive(Debug)]
-struct State {
-    id: i64,
-    purpose: Purpose,
-    /// The granted TTL in seconds.
-    ttl: AtomicU64,
-    /// The local deadline, in nanoseconds of CLOCK_BOOTTIME. 0 once the lease is lost, which is final, see
-    /// [`Purpose::ends_at_deadline`].
-    held_until: AtomicU64,
-    /// When a renewal becomes overdue, on the same clock.
-    suspect_from: AtomicU64,
-    /// Fires when a renewal becomes overdue, when an overdue one was confirmed, and when the lease is lost.
-    freshness: Notify,
-    lost: CancellationToken,
-    loss: OnceLock<Loss>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Loss {
-    why: &'static str,
-    /// Whether the lease had expired by then. If not, it was ended before its deadline.
-    expired: bool,
+/// A lease that is kept alive. It ends when it is released or dropped, when its client is closed, or when it is lost:
+/// etcd could not be reached for the TTL, or the lease was revoked by someone else.
+pub struct Lease {
+    lease: lease_client::Lease,
+    end: CancellationToken,
+    /// Whether etcd confirmed the end of the lease. None while the lease is alive or being revoked.
+    ended: watch::Sender<Option<bool>>,
+    released: OnceCell<Result<()>>,
+    _listed: Listed,
+    /// Keeps the client alive.
+    client: Client,
 }
 
 impl Lease {
-    fn new(id: i64, ttl: Ttl, sent: BootTime, purpose: Purpose) -> Self {
-        let state = State {
-            id,
-            purpose,
-            ttl: AtomicU64::new(0),
-            held_until: AtomicU64::new(u64::MAX),
-            suspect_from: AtomicU64::new(0),
-            freshness: Notify::new(),
-            lost: CancellationToken::new(),
-            loss: OnceLock::new(),
+    fn revoke_on_release(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+        let (lease, end, ended) = (self.lease.clone(), self.end.clone(), self.ended.clone());
+        let (leases, tasks) = (self.client.lease_client().clone(), self.client.tasks().clone());
+        let monitor = self.client.monitor().clone();
+        async move {
+            let why = tokio::select! {
+                biased;
+                () = end.cancelled() => RELEASED,
+                () = tasks.closing() => CLOSED,
+                () = lease.lost() => {
+                    monitor.metrics().lost(Kind::Lease, lease.loss_reason());
+                    "it was lost"
+                }
+            };
+            let confirmed = tasks.cleanup(leases.end(&lease, why)).await.is_some();
+            ended.send_replace(Some(confirmed));
+        }
+    }
+
+    /// The lease's id in etcd.
+    pub fn id(&self) -> i64 {
+        self.lease.id()
+    }
+
+    /// Whether the lease is alive. This compares clocks itself, as [`Lock::is_held`](crate::Lock::is_held) does, and
+    /// sends no request. Once false, it stays false, and the keys are deleted soon.
+    pub fn is_alive(&self) -> bool {
+        self.lease.is_held()
+    }
+
+    /// A future that completes when the lease is no longer alive: with true if it was lost, with false if it was
+    /// released or its client was closed.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub fn loss(&self) -> impl Future<Output = bool> + Send + 'static + use<> {
+        let lease = self.lease.clone();
+        async move {
+            lease.lost().await;
+            !matches!(lease.why_lost(), Some(RELEASED | CLOSED))
+        }
+    }
+
+    /// The reason the lease was lost. None while it is alive and after it was released.
+    pub fn loss_reason(&self) -> Option<LossReason> {
+        let was_lost = !self.is_alive() && self.lease.why_lost() != Some(RELEASED);
+        was_lost.then(|| self.lease.loss_reason())
+    }
+
+    /// Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first.
+    ///
+    /// 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// DeadlineExceeded after the client's request timeout if etcd cannot be reached. The lease then expires after its
+    /// TTL.
+    ///
+    /// # Cancel safety
+    /// Once the future was polled, the release continues in the background. Another call waits for it.
+    pub async fn release(&self) -> Result<()> {
+        self.end.cancel();
+        let released = async {
+            let deadline = Deadline::after(self.client.kv_client().request_timeout());
+            let mut ended = self.ended.subscribe();
+            match deadline.limit(ended.wait_for(Option::is_some)).await {
+                Ok(Ok(confirmed)) if *confirmed == Some(true) => Ok(()),
+                _ => {
+                    let error = Error::new(ErrorKind::DeadlineExceeded, "lease.release").with_retryable(false);
+                    Err(error.with_detail("etcd is away: the lease ends by itself after its TTL"))
+                }
+            }
         };
-        let lease = Self(Arc::new(state));
-        lease.confirm(ttl, sent, sent);
-        lease
-    }
-
-    pub(crate) fn id(&self) -> i64 {
-        self.0.id
-    }
-
-    fn purpose(&self) -> Purpose {
-        self.0.purpose
-    }
-
-    pub(crate) fn ttl(&self) -> Duration {
-        Duration::from_secs(self.0.ttl.load(Ordering::Relaxed))
-    }
-
-    /// The local deadline, if no further renewal is confirmed.
-    fn held_until(&self) -> BootTime {
-        BootTime::from_nanos(self.0.held_until.load(Ordering::Acquire))
-    }
-
-    /// How long the lease stays held if no further renewal is confirmed. Zero once it is lost.
-    pub(crate) fn remaining(&self) -> Duration {
-        if self.is_held() { self.held_until().until(BootTime::now()) } else { Duration::ZERO }
-    }
-
-    /// When the last confirmed renewal, or the grant, was sent.
-    fn confirmed(&self) -> BootTime {
-        let ttl = Ttl(u32::try_from(self.0.ttl.load(Ordering::Relaxed)).unwrap_or(u32::MAX));
-        self.held_until().plus(ttl.margin()).minus(ttl.duration())
-    }
-
-    /// Whether the lease is held. This is a wait-free read that compares clocks itself, so a process that was stopped
-    /// for longer than the TTL gets false from its first call. Once false, it stays false, except for a registration,
-    /// whose lease may turn out to be alive.
-    pub(crate) fn is_held(&self) -> bool {
-        let mut until = self.0.held_until.load(Ordering::Acquire);
-        loop {
-            if until == 0 {
-                return false;
-            }
-            if BootTime::now().as_nanos() < until {
-                return true;
-            }
-            if !self.0.purpose.ends_at_deadline() {
-                return false;
-            }
-            // A renewal that is confirmed at the same moment may win. Then its deadline is checked. The loop repeats
-            // only if there was another renewal.
-            match self.0.held_until.compare_exchange(until, 0, Ordering::AcqRel, Ordering::Acquire) {
-                Ok(_) => return false,
-                Err(now) => until = now,
-            }
-        }
-    }
-
-    /// Whether the lease is held and no renewal is overdue.
-    pub(crate) fn is_fresh(&self) -> bool {
-        self.is_held() && BootTime::now().as_nanos() < self.0.suspect_from.load(Ordering::Acquire)
-    }
-
-    /// When a renewal becomes overdue.
-    fn suspect_from(&self) -> BootTime {
-        BootTime::from_nanos(self.0.suspect_from.load(Ordering::Acquire))
-    }
-
-    /// Wakes those that wait until a renewal is overdue. The task that renews the lease calls this, because a timer for
-    /// each of many thousand leases would cost more than their renewals.
-    fn notify_overdue(&self) {
-        self.0.freshness.notify_waiters();
-    }
-
-    /// Waits until a renewal is overdue, or the lease is lost.
-    pub(crate) async fn suspect(&self) {
-        self.until_fresh_is(false).await;
-    }
-
-    /// Waits until no renewal is overdue. Never returns if the lease is lost.
-    pub(crate) async fn renewed(&self) {
-        self.until_fresh_is(true).await;
-    }
-
-    /// The next change of [`is_fresh`](Lease::is_fresh) or [`why_lost`](Lease::why_lost), from this call on.
-    pub(crate) fn changed(&self) -> Notified<'_> {
-        self.0.freshness.notified()
-    }
-
-    async fn until_fresh_is(&self, fresh: bool) {
-        loop {
-            let changed = self.changed();
-            if self.is_fresh() == fresh {
-                return;
-            }
-            changed.await;
-        }
-    }
-
-    /// Waits until the lease is lost. Any number of tasks may wait.
-    pub(crate) async fn lost(&self) {
-        self.0.lost.cancelled().await;
-    }
-
-    pub(crate) fn lost_token(&self) -> &CancellationToken {
-        &self.0.lost
-    }
-
-    /// Why the lease was lost. None while it is held.
-    pub(crate) fn why_lost(&self) -> Option<&'static str> {
-        self.0.loss.get().map(|loss| loss.why)
-    }
-
-    /// Whether the lease was lost because it expired, rather than earlier for another reason.
-    pub(crate) fn has_expired(&self) -> bool {
-        !self.is_held() && self.0.loss.get().is_none_or(|loss| loss.expired)
-    }
-
-    /// The reason why this lease, which is no longer held, was lost.
-    pub(crate) fn loss_reason(&self) -> LossReason {
-        match self.why_lost() {
-            Some(CLOSED) => LossReason::Closed,
-            _ if self.has_expired() => LossReason::Expired,
-            _ => LossReason::Deleted,
-        }
-    }
-
-    /// Records the answer to a renewal that was sent at `sent`. Returns false if the answer came too late. A lost lease
-    /// stays lost.
-    fn confirm(&self, ttl: Ttl, sent: BootTime, now: BootTime) -> bool {
-        let until = sent.plus(ttl.duration()).minus(ttl.margin()).as_nanos();
-        let held = self.0.held_until.fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
-            let ended = self.0.purpose.ends_at_deadline() && old != u64::MAX && now.as_nanos() >= old;
-            let lost = old == 0 || ended || now.as_nanos() >= until;
-            (!lost).then_some(until)
-        });
-        if held.is_ok() {
-            self.0.ttl.store(u64::from(ttl.0), Ordering::Relaxed);
-            let before = self.0.suspect_from.swap(sent.plus(ttl.duration() / 2).as_nanos(), Ordering::AcqRel);
-            // Not `now`, which is earlier: somebody may have seen since then that the renewal was overdue.
-            if before <= BootTime::now().as_nanos() {
-                self.0.freshness.notify_waiters();
-            }
-        }
-        held.is_ok()
-    }
-
-    /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay those who wait.
-    pub(crate) fn lose(&self, why: &'static str) {
-        let expired = BootTime::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
-        // The reason is set first, because a task that sees the loss may ask for the reason.
-        let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
-        self.0.held_until.store(0, Ordering::Release);
-        // Whoever waits for both then sees the loss first.
-        self.0.lost.cancel();
-        self.0.freshness.notify_waiters();
-        if is_first {
-            tracing::info!(lease = format_args!("{:x}", self.0.id), why, "a lease has ended");
-        }
+        self.released.get_or_init(|| released).await.clone()
     }
 }
 
-impl Describe for Lease {
-    fn key(&self) -> String {
-        format!("{:x}", self.id())
-    }
-
-    fn state(&self) -> &'static str {
-        match self.is_held() {
-            true if self.is_fresh() => "held",
-            true => "suspect",
-            false => "lost",
-        }
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.end.cancel();
     }
 }
 
-#[cfg(test)]
-mod tests;
+impl fmt::Debug for Lease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Lease").field("id", &self.id()).field("alive", &self.is_alive()).finish_non_exhaustive()
+    }
+}

@@ -72,33 +72,34 @@ mod descriptor;
 pub mod discovery;
 pub mod election;
 mod error;
-mod key_value;
 mod keyspace;
 pub mod kv;
 mod kv_client;
 mod lease;
-mod lease_handle;
+mod lease_client;
 pub mod lock;
 mod loss_reason;
 mod monitoring;
-mod mutex;
+mod publication;
 mod publisher;
-mod range;
 mod raw_call;
 pub mod registry;
 mod session;
 #[cfg(simulation)]
 #[doc(hidden)]
 pub mod simulation;
+mod sync;
 mod tasks;
 // Reads CLOCK_BOOTTIME, which takes a call into libc.
 #[allow(unsafe_code)]
 mod time;
 mod transport;
-mod txn;
 mod view;
 mod watch;
 mod wire;
+
+// The former paths, which config/ still uses.
+use {kv_client as key_value, kv_client as range, kv_client as txn, sync as mutex};
 
 pub use client::Client;
 pub use client_config::{ClientConfig, Pem, TlsConfig};
@@ -115,16 +116,15 @@ pub use error::{Error, ErrorKind, Result};
 pub use etcd_client;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
 pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
-pub use lease_handle::{Lease, LeaseInfo, Leases};
+pub use kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, Txn, TxnResult};
+pub use lease::{Lease, LeaseInfo, Leases};
 pub use lock::job::{Job, JobState, OnceOptions, Run};
 pub use lock::{Lock, LockOptions};
 pub use loss_reason::LossReason;
 pub use monitoring::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
-pub use range::{Order, Range};
 pub use registry::{DescriptorUpdate, HealthCheck, RegisterOptions};
 pub use registry::{Registration, RegistrationChanges, RegistrationState};
 pub use transport::known_server_problem;
-pub use txn::{Cmp, Compare, Guard, Op, OpResult, Txn, TxnResult};
 
 /// Compiles the programs in the documents as doctests. Not part of this documentation.
 #[cfg(doctest)]

@@ -17,13 +17,12 @@ use std::time::Duration;
 use crate::client::Client;
 use crate::contender::{AcquireRequest, Mode, Owner};
 use crate::error::Result;
-use crate::key_value::PutOptions;
 use crate::keyspace;
-use crate::lease::Ttl;
+use crate::kv_client::{Guard, PutOptions};
+use crate::lease_client::Ttl;
 use crate::loss_reason::LossReason;
 use crate::monitoring::Kind;
 use crate::time::Deadline;
-use crate::txn::Guard;
 
 mod contenders;
 pub mod job;

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use tracing::Span;
 
 use crate::error::{Error, printable};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::unix_seconds;
 
 mod activity;

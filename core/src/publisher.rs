@@ -4,26 +4,26 @@
 //! - `status`: what the owner wants, and what has been reached
 //! - `ownership`: whether the key in etcd is ours
 //! - `task`: the background task that writes the key
-//! - `departures`: the keys that are being removed
+//! - `removals`: the keys that are being removed
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use self::departures::Departures;
+use self::removals::Removals;
 use self::status::Shared;
 pub(crate) use self::status::{Plan, Subject};
 pub use self::status::{RegistrationChanges, RegistrationState};
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease::{Lease, Leases};
+use crate::lease_client::{Lease, LeaseClient};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::watch::Watches;
 
-mod departures;
 mod ownership;
+mod removals;
 mod status;
 mod task;
 
@@ -32,40 +32,44 @@ mod task;
 pub(crate) struct Publishers {
     kv_client: KvClient,
     tasks: Tasks,
-    leases: Leases,
+    leases: LeaseClient,
     watches: Watches,
-    departures: Arc<Departures>,
+    removals: Arc<Removals>,
 }
 
 impl Publishers {
-    pub(crate) fn new(kv_client: KvClient, tasks: Tasks, leases: Leases, watches: Watches) -> Self {
-        Self { kv_client, tasks, leases, watches, departures: Arc::default() }
+    pub(crate) fn new(kv_client: KvClient, tasks: Tasks, leases: LeaseClient, watches: Watches) -> Self {
+        Self { kv_client, tasks, leases, watches, removals: Arc::default() }
     }
 
     /// Starts to publish in the background.
     pub(crate) fn start(&self, plan: Plan) -> Publisher {
         let shared = Arc::new(Shared::new(&plan, self.kv_client.clone().named(plan.subject.op())));
         let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
-        let task = Task::new(shared.clone(), parts, self.departures.clone(), &plan);
+        let task = Task::new(shared.clone(), parts, self.removals.clone(), &plan);
         self.tasks.spawn_plain(Box::new(task).run());
-        Publisher { shared, departures: self.departures.clone(), removed: OnceLock::new() }
+        Publisher { shared, is_background: plan.background, removals: self.removals.clone(), removed: OnceLock::new() }
     }
 }
 
 /// A key that is kept in etcd. Dropping it removes the key in the background.
 pub(crate) struct Publisher {
     shared: Arc<Shared>,
-    departures: Arc<Departures>,
+    removals: Arc<Removals>,
+    is_background: bool,
     removed: OnceLock<Result<()>>,
 }
 
 impl Publisher {
     /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has confirmed
-    /// that it could be. `timeout`: None for the client's request timeout.
+    /// that it could be. `timeout`: None for the client's request timeout. Returns at once if the plan says `background`.
     ///
     /// # Errors
     /// After an error, the publisher has ended.
     pub(crate) async fn established(&self, timeout: Option<Duration>) -> Result<()> {
+        if self.is_background {
+            return Ok(());
+        }
         let shared = &self.shared;
         let timeout = timeout.unwrap_or(shared.kv_client.request_timeout());
         let deadline = Deadline::after(timeout);
@@ -114,7 +118,11 @@ impl Publisher {
     }
 
     /// Pauses or resumes. The change counts when this returns; the future waits until etcd has it.
-    pub(crate) fn pause(&self, op: &'static str, is_paused: bool) -> Stored {
+    pub(crate) fn pause(&self, is_paused: bool) -> Stored {
+        let op = match is_paused {
+            true => self.shared.subject.choose("registration.pause", "publication.pause"),
+            false => self.shared.subject.choose("registration.resume", "publication.resume"),
+        };
         self.stored(op, self.shared.change(|status| status.pause(is_paused)))
     }
 
@@ -124,7 +132,8 @@ impl Publisher {
     }
 
     /// Removes the key and revokes its lease. A later call returns the result of the first.
-    pub(crate) async fn remove(&self, op: &'static str) -> Result<()> {
+    pub(crate) async fn remove(&self) -> Result<()> {
+        let op = self.shared.subject.choose("registration.deregister", "publication.unpublish");
         self.end();
         if let Some(result) = self.removed.get() {
             return result.clone();
@@ -146,7 +155,7 @@ impl Publisher {
         self.shared.change(|status| {
             // With the status locked, so that the task cannot leave the list before it is in it.
             if !std::mem::replace(&mut status.is_ended, true) && status.removed.is_none() {
-                self.departures.add(&self.shared);
+                self.removals.add(&self.shared);
             }
         });
     }

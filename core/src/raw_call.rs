@@ -53,7 +53,7 @@ impl Client {
         let why = "must be a unary method of etcd, such as /etcdserverpb.KV/Range";
         let request = RawMessage::request(method, request.into()).ok_or_else(|| Error::invalid(OP, "method", why))?;
         let kv_client = self.kv_client().clone().named(OP).within(Some(timeout));
-        let response = kv_client.ask(&request, &[], CallKind::Write).await;
+        let response = kv_client.call(&request, &[], CallKind::Write).await;
         response.map(|response| response.bytes).map_err(blame_request)
     }
 }

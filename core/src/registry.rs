@@ -19,8 +19,9 @@ pub use self::health_check::HealthCheck;
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Result;
-use crate::lease::Ttl;
-use crate::publisher::{Plan, Publisher, Stored, Subject};
+use crate::lease_client::Ttl;
+use crate::publication::Publication;
+use crate::publisher::{Plan, Stored, Subject};
 pub use crate::publisher::{RegistrationChanges, RegistrationState};
 
 mod health_check;
@@ -136,7 +137,7 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
     ) -> Result<Registration> {
-        Ok(Registration::begin(self.clone(), self.plan(descriptor, ttl, options, true, None)?, None))
+        Ok(Registration(start(self.clone(), self.plan(descriptor, ttl, options, true, None)?, None)))
     }
 
     /// [`Client::register_in_background`] with a health check. The state is `Recovering` until the first check has ended.
@@ -150,7 +151,7 @@ impl Client {
         options: RegisterOptions,
         check: HealthCheck,
     ) -> Result<Registration> {
-        Ok(Registration::begin(self.clone(), self.plan(descriptor, ttl, options, true, Some(&check))?, Some(check)))
+        Ok(Registration(start(self.clone(), self.plan(descriptor, ttl, options, true, Some(&check))?, Some(check))))
     }
 
     /// Checks the arguments of a registration.
@@ -182,65 +183,55 @@ impl Client {
     ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
         let plan = self.plan(descriptor, ttl, options, background, check.as_ref())?;
         let client = self.clone();
-        Ok(Box::pin(async move {
-            let registration = Registration::begin(client, plan, check);
-            if !background {
-                // If the future is dropped here, so is the registration, which removes what was written.
-                registration.publisher.established(options.timeout).await?;
-            }
-            Ok(registration)
-        }))
+        Ok(Box::pin(async move { start(client, plan, check).established(options.timeout).await.map(Registration) }))
     }
+}
+
+/// Starts to publish an instance and to run its health check.
+fn start(client: Client, plan: Plan, check: Option<HealthCheck>) -> Publication {
+    let publication = Publication::start(client.clone(), plan);
+    if let Some(check) = check {
+        check.start(client.tasks(), publication.publisher());
+    }
+    publication
 }
 
 /// A registered instance. It stays registered until it is deregistered or dropped, or its client is closed.
 ///
 /// Dropping it deregisters in the background. A program that ends right afterwards must close its client first.
-pub struct Registration {
-    publisher: Publisher,
-    /// Keeps the client alive.
-    _client: Client,
-}
+pub struct Registration(Publication);
 
 /// What was written from a descriptor can always be read.
-fn descriptor_in(value: &[u8]) -> Descriptor {
+fn parse_descriptor(value: &[u8]) -> Descriptor {
     Descriptor::from_value(value).unwrap_or_default()
 }
 
 impl Registration {
-    fn begin(client: Client, plan: Plan, check: Option<HealthCheck>) -> Self {
-        let publisher = client.publishers().start(plan);
-        if let Some(check) = check {
-            check.start(client.tasks(), &publisher);
-        }
-        Self { publisher, _client: client }
-    }
-
     /// The newest descriptor, even if it is not in etcd yet.
     pub fn info(&self) -> Descriptor {
-        descriptor_in(&self.publisher.value())
+        parse_descriptor(&self.0.publisher().value())
     }
 
     /// The full key of the instance, `{prefix}/services/{name}/{id}`.
     pub fn key(&self) -> &str {
         // It was made from strings.
-        str::from_utf8(self.publisher.key()).unwrap_or_default()
+        str::from_utf8(self.0.key()).unwrap_or_default()
     }
 
     /// The id of the instance's current lease. It changes with each restoration, and is 0 before the first write.
     pub fn lease_id(&self) -> i64 {
-        self.publisher.lease_id()
+        self.0.lease_id()
     }
 
     /// The current state. This read compares clocks itself: a process that was stopped for longer than the TTL sees
     /// `Recovering` in its first read.
     pub fn state(&self) -> RegistrationState {
-        self.publisher.state()
+        self.0.state()
     }
 
     /// The changes of the state. Any number of listeners may have their own.
     pub fn changes(&self) -> RegistrationChanges {
-        self.publisher.changes()
+        self.0.changes()
     }
 
     /// Changes the address or metadata of the instance. The lease stays the same, and watchers see a modification.
@@ -262,8 +253,8 @@ impl Registration {
     /// etcd.
     pub(crate) fn updating(&self, update: DescriptorUpdate) -> Result<Stored> {
         const OP: &str = "registration.update";
-        self.publisher.update(OP, |value| {
-            let mut changed = descriptor_in(value);
+        self.0.publisher().update(OP, |value| {
+            let mut changed = parse_descriptor(value);
             changed.address = update.address.unwrap_or(changed.address);
             changed.metadata = update.metadata.unwrap_or(changed.metadata);
             let changed = changed.check(OP)?;
@@ -287,7 +278,7 @@ impl Registration {
     /// # Cancel safety
     /// Once the future was polled, the instance is removed in the background.
     pub async fn pause(&self) -> Result<()> {
-        self.pausing(true).await
+        self.0.pause().await
     }
 
     /// Ends the effect of [`Registration::pause`]. While a [`HealthCheck`] fails, the instance stays out of the lists.
@@ -303,13 +294,13 @@ impl Registration {
     /// # Cancel safety
     /// Once the future was polled, the instance is written in the background.
     pub async fn resume(&self) -> Result<()> {
-        self.pausing(false).await
+        self.0.resume().await
     }
 
     /// [`Registration::pause`] or [`Registration::resume`] in two steps: the change counts when it returns; the future
     /// waits until etcd has it.
     pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
-        self.publisher.pause(if is_paused { "registration.pause" } else { "registration.resume" }, is_paused)
+        self.0.pausing(is_paused)
     }
 
     /// Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first.
@@ -323,7 +314,7 @@ impl Registration {
     /// # Cancel safety
     /// Once the future was polled, the removal continues in the background, and another call waits for it.
     pub async fn deregister(&self) -> Result<()> {
-        self.publisher.remove("registration.deregister").await
+        self.0.unpublish().await
     }
 }
 

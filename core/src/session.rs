@@ -27,7 +27,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease::{CLOSED, Lease};
+use crate::lease_client::{CLOSED, Lease};
 use crate::time::Deadline;
 use crate::transport::CallKind;
 use crate::watch::{Update, Watches};

@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// The stream of a simulated connection.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -133,7 +133,7 @@ impl Tasks {
     }
 
     /// Whether everything was released within the time limit of closing.
-    pub(crate) fn gave_everything_back(&self) -> bool {
+    pub(crate) fn released_everything(&self) -> bool {
         !self.0.terminated.is_cancelled()
     }
 

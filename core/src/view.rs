@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::range::Range;
+use crate::kv_client::Range;
 use crate::watch::{Staleness, Update, Watch};
 
 /// How far a view has followed etcd.

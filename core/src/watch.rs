@@ -27,11 +27,9 @@ pub(crate) use self::consumer::Watch;
 use self::cursor::Cursor;
 pub use self::staleness::Staleness;
 use self::target::Target;
-use crate::key_value::KeyValue;
-pub(crate) use crate::key_value::Snapshot;
-use crate::kv_client::KvClient;
-use crate::mutex::locked;
-use crate::range::Range;
+pub(crate) use crate::kv_client::Snapshot;
+use crate::kv_client::{KeyValue, KvClient, Range};
+use crate::sync::locked;
 use crate::tasks::Tasks;
 
 mod buffer;

@@ -13,12 +13,12 @@ mod cluster;
 mod streams;
 
 pub(crate) use self::cluster::{CompactionRequest, LeaseLeasesRequest, RawMessage};
-pub(crate) use self::streams::{LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse};
+pub(crate) use self::streams::{EventKv, LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse};
 
 /// A message that is answered with a single message.
 pub(crate) trait Request: Message {
     const METHOD: Method;
-    type Answer: Message + Default;
+    type Response: Message + Default;
 
     /// Differs from `METHOD` only for a message that the user has encoded.
     fn method(&self) -> Method {
@@ -31,18 +31,18 @@ pub(crate) trait Request: Message {
 pub(crate) struct Method {
     pub(crate) path: &'static str,
     /// The maximum size of an answer in bytes.
-    pub(crate) max_answer: usize,
+    pub(crate) max_response: usize,
 }
 
 impl Method {
     /// A method with short answers.
     const fn new(path: &'static str) -> Self {
-        Self { path, max_answer: 4 << 20 }
+        Self { path, max_response: 4 << 20 }
     }
 
     /// A method whose answers contain keys and values.
     const fn reading(path: &'static str) -> Self {
-        Self { path, max_answer: MAX }
+        Self { path, max_response: MAX }
     }
 }
 
@@ -91,7 +91,7 @@ pub(crate) enum SortTarget {
 
 impl Request for RangeRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.KV/Range");
-    type Answer = PbRangeResponse;
+    type Response = PbRangeResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -109,7 +109,7 @@ pub(crate) struct PutRequest {
 
 impl Request for PutRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.KV/Put");
-    type Answer = PbPutResponse;
+    type Response = PbPutResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -125,7 +125,7 @@ pub(crate) struct DeleteRangeRequest {
 
 impl Request for DeleteRangeRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.KV/DeleteRange");
-    type Answer = PbDeleteResponse;
+    type Response = PbDeleteResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -140,7 +140,7 @@ pub(crate) struct TxnRequest {
 
 impl Request for TxnRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.KV/Txn");
-    type Answer = PbTxnResponse;
+    type Response = PbTxnResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -233,7 +233,7 @@ pub(crate) struct LeaseGrantRequest {
 
 impl Request for LeaseGrantRequest {
     const METHOD: Method = Method::new("/etcdserverpb.Lease/LeaseGrant");
-    type Answer = PbLeaseGrantResponse;
+    type Response = PbLeaseGrantResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -244,7 +244,7 @@ pub(crate) struct LeaseRevokeRequest {
 
 impl Request for LeaseRevokeRequest {
     const METHOD: Method = Method::new("/etcdserverpb.Lease/LeaseRevoke");
-    type Answer = PbLeaseRevokeResponse;
+    type Response = PbLeaseRevokeResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -258,7 +258,7 @@ pub(crate) struct LeaseTimeToLiveRequest {
 
 impl Request for LeaseTimeToLiveRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.Lease/LeaseTimeToLive");
-    type Answer = PbLeaseTimeToLiveResponse;
+    type Response = PbLeaseTimeToLiveResponse;
 }
 
 /// `Debug` omits the password, so that it cannot appear in a log.
@@ -279,7 +279,7 @@ impl std::fmt::Debug for AuthenticateRequest {
 
 impl Request for AuthenticateRequest {
     const METHOD: Method = Method::new("/etcdserverpb.Auth/Authenticate");
-    type Answer = PbAuthenticateResponse;
+    type Response = PbAuthenticateResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -292,7 +292,7 @@ pub(crate) struct MemberListRequest {
 
 impl Request for MemberListRequest {
     const METHOD: Method = Method::new("/etcdserverpb.Cluster/MemberList");
-    type Answer = PbMemberListResponse;
+    type Response = PbMemberListResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -300,5 +300,5 @@ pub(crate) struct StatusRequest {}
 
 impl Request for StatusRequest {
     const METHOD: Method = Method::new("/etcdserverpb.Maintenance/Status");
-    type Answer = PbStatusResponse;
+    type Response = PbStatusResponse;
 }

@@ -12,11 +12,10 @@ use crate::discovery::Instances;
 use crate::election::Leadership;
 use crate::error::Result;
 use crate::kv::{Kv, Publication, PublishOptions};
+use crate::kv_client::{self, Range, Txn};
 use crate::lock::job::{Job, OnceOptions, Run};
 use crate::lock::{Lock, LockOptions};
-use crate::range::{self, Range};
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
-use crate::txn::Txn;
 
 /// Returns the range if it is valid.
 ///
@@ -41,7 +40,7 @@ pub fn checked_txn(op: &'static str, txn: Txn) -> Result<Txn> {
 /// # Errors
 /// InvalidArgument.
 pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
-    range::check_key(op, key)
+    kv_client::check_key(op, key)
 }
 
 /// Checks that a lease id is valid.
@@ -49,7 +48,7 @@ pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
 /// # Errors
 /// InvalidArgument.
 pub fn check_lease(op: &'static str, lease: i64) -> Result<()> {
-    range::check_lease(op, lease)
+    kv_client::check_lease(op, lease)
 }
 
 /// [`Client::lock_with`]. Arguments are checked now; the future does the rest.

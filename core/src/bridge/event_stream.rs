@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use super::guard::caught;
 use super::runtime::Runtime;
 use crate::error::Result;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// Events for one consumer. Dropping it ends their source.
 pub struct EventStream<E> {
@@ -86,7 +86,7 @@ impl<E> EventStream<E> {
     /// # Cancel safety
     /// Safe.
     pub async fn ready(&self) {
-        self.until(|state, op| state.has_something(op)).await;
+        self.until(|state, op| state.is_ready(op)).await;
     }
 
     /// As [`ready`](Self::ready), but blocks this thread, for at most `timeout`. Returns whether there is something.
@@ -109,7 +109,7 @@ impl<E> EventStream<E> {
     pub fn wait(&self) -> bool {
         let _context = self.runtime.handle().enter();
         let mut state = self.lock();
-        state.notify_requested = !state.has_something(self.op);
+        state.notify_requested = !state.is_ready(self.op);
         state.notify_requested
     }
 
@@ -120,7 +120,7 @@ impl<E> EventStream<E> {
     pub async fn notify_loop(&self, notify: impl Fn()) {
         loop {
             self.until(|state, op| {
-                let notifies = state.notify_requested && state.has_something(op);
+                let notifies = state.notify_requested && state.is_ready(op);
                 state.notify_requested &= !notifies;
                 notifies
             })
@@ -171,7 +171,7 @@ impl<E> EventStream<E> {
 
 impl<E> State<E> {
     /// Whether there is an event to take, or the stream has ended.
-    fn has_something(&mut self, op: &'static str) -> bool {
+    fn is_ready(&mut self, op: &'static str) -> bool {
         if self.buffered.is_none()
             && let Poll::Ready(buffered) = self.poll(op)
         {

@@ -66,19 +66,19 @@ unsafe extern "C" fn in_child() {
 #[derive(Debug)]
 pub struct ForkGuarded<T> {
     value: ManuallyDrop<T>,
-    born: Generation,
+    generation: Generation,
 }
 
 impl<T> ForkGuarded<T> {
     /// Binds the value to this process.
     pub fn new(value: T) -> Self {
-        Self { value: ManuallyDrop::new(value), born: Generation::current() }
+        Self { value: ManuallyDrop::new(value), generation: Generation::current() }
     }
 
     /// # Errors
     /// WrongContext in a forked child.
     pub fn get(&self, op: &'static str) -> Result<&T> {
-        self.born.check(op).map(|()| self.value.deref())
+        self.generation.check(op).map(|()| self.value.deref())
     }
 
     /// The value without the check, for plain data that none of our threads use (a key, a token).
@@ -89,7 +89,7 @@ impl<T> ForkGuarded<T> {
 
 impl<T> Drop for ForkGuarded<T> {
     fn drop(&mut self) {
-        if self.born.is_current() {
+        if self.generation.is_current() {
             // SAFETY: dropped once, here, and not used afterwards.
             unsafe { ManuallyDrop::drop(&mut self.value) };
         }

@@ -15,7 +15,7 @@ use tracing::{Event, Level, Metadata};
 use super::per_process::PerProcess;
 use super::queue::Buffer;
 
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// How many records are kept for a slow listener before the oldest are dropped.
 const CAPACITY: usize = 1024;
@@ -91,9 +91,9 @@ impl Log {
         listeners.iter().any(|listener| listener.log.upgrade().is_some_and(|log| level <= log.max_level))
     }
 
-    /// Takes up to `most` records. Also returns how many were dropped before them.
-    pub fn take(&self, most: usize) -> (Vec<LogRecord>, u64) {
-        self.records.take(most)
+    /// Takes up to `max` records. Also returns how many were dropped before them.
+    pub fn take(&self, max: usize) -> (Vec<LogRecord>, u64) {
+        self.records.take(max)
     }
 }
 
@@ -149,21 +149,21 @@ fn level(level: &Level) -> Option<LogLevel> {
 fn format_record(level: LogLevel, event: &Event<'_>) -> LogRecord {
     let mut text = Text::default();
     event.record(&mut text);
-    let message_length = text.sentence.text.len();
-    LogRecord { level, target: event.metadata().target(), text: text.sentence.text + &text.fields.text, message_length }
+    let message_length = text.message.text.len();
+    LogRecord { level, target: event.metadata().target(), text: text.message.text + &text.fields.text, message_length }
 }
 
 #[derive(Default)]
 struct Text {
-    sentence: Cut,
-    fields: Cut,
+    message: Truncated,
+    fields: Truncated,
 }
 
 impl Visit for Text {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         // Writing fails where the text is cut; that is not an error.
         let _ = match field.name() {
-            "message" => write!(self.sentence, "{value:?}"),
+            "message" => write!(self.message, "{value:?}"),
             name => write!(self.fields, " {name}={value:?}"),
         };
     }
@@ -171,12 +171,12 @@ impl Visit for Text {
 
 /// A text with a maximum length. It ends with an ellipsis where it was cut.
 #[derive(Default)]
-struct Cut {
+struct Truncated {
     text: String,
     is_full: bool,
 }
 
-impl Write for Cut {
+impl Write for Truncated {
     fn write_str(&mut self, more: &str) -> fmt::Result {
         if self.is_full {
             return Err(fmt::Error);

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
 
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// The completions for one dispatcher.
 #[derive(Debug)]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::{Handle, Newest, Writer};
 use crate::error;
-use crate::key_value::Snapshot;
-use crate::mutex::locked;
+use crate::kv_client::Snapshot;
+use crate::sync::locked;
 use crate::tasks::Reading;
 use crate::time::Deadline;
 
@@ -76,21 +76,21 @@ impl CacheFallback {
     /// if there is one.
     ///
     /// # Errors
-    /// Those of `answer`.
+    /// Those of `response`.
     pub(crate) async fn or_cached<T>(
         &mut self,
-        answer: impl Future<Output = error::Result<T>>,
+        response: impl Future<Output = error::Result<T>>,
     ) -> error::Result<Answer<T>> {
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            answer = answer => answer,
+            response = response => response,
             cached = self.cached() => return Ok(Answer::Cached(cached)),
         };
-        match answer {
+        match response {
             Err(error) if error.is_retryable() => self.read().await.map(Answer::Cached).ok_or(error),
-            answer => {
+            response => {
                 self.end();
-                answer.map(Answer::Current)
+                response.map(Answer::Current)
             }
         }
     }
@@ -143,11 +143,11 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// What a manager has accepted last. None once etcd has answered, unless `after_an_answer` allows it. Blocks on disk I/O.
-pub(super) fn last_accepted(handle: &Handle, after_an_answer: bool) -> Result<Option<Cached>, String> {
+/// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it. Blocks on disk I/O.
+pub(super) fn last_accepted(handle: &Handle, after_an_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         Newest::Nothing => handle.directory.is_lazy,
-        Newest::Answer { .. } => after_an_answer,
+        Newest::Answer { .. } => after_an_response,
         Newest::Withheld => false,
     };
     let writer = &handle.range.accepted;

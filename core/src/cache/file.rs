@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
 use super::format::{MAX_BYTES, Owner, checksum, decode, encode};
-use crate::key_value::Snapshot;
+use crate::kv_client::Snapshot;
 use crate::time::{wall_clock, wall_clock_since};
 
 /// How old a temporary file must be to be the rest of a program that was killed.
-const ABANDONED: Duration = Duration::from_secs(60 * 60);
+const ABANDONED_AGE: Duration = Duration::from_secs(60 * 60);
 
 /// How many characters of the keys are in the name of a file. They are only for people.
 const MAX_SHOWN: usize = 80;
@@ -89,7 +89,7 @@ impl CacheFile {
         for entry in fs::read_dir(&self.directory)? {
             let entry = entry?;
             let is_temporary = entry.file_name().to_string_lossy().starts_with(&prefix);
-            if is_temporary && wall_clock_since(entry.metadata()?.modified()?) > ABANDONED {
+            if is_temporary && wall_clock_since(entry.metadata()?.modified()?) > ABANDONED_AGE {
                 fs::remove_file(entry.path())?;
             }
         }

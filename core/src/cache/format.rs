@@ -2,7 +2,7 @@
 
 use prost::Message;
 
-use crate::key_value::{KeyValue, Snapshot};
+use crate::kv_client::{KeyValue, Snapshot};
 
 /// What every version begins with.
 const NAME: &[u8] = b"gocore_etcd cache ";

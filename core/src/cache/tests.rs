@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::writer::RETRY_DELAY;
 use super::*;
-use crate::key_value::{KeyValue, Snapshot};
+use crate::kv_client::{KeyValue, Snapshot};
 
 fn config(directory: &std::path::Path) -> ClientConfig {
     ClientConfig::new(["127.0.0.1:1"]).lazy(true).cache_dir(directory)
@@ -160,8 +160,8 @@ async fn whoever_is_refused_does_not_begin_with_the_last_known_state_then_or_lat
     cached.keep(stamp(1), state(1));
     close(&tasks).await;
     let refused = || Error::new(ErrorKind::PermissionDenied, "test");
-    let answer = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
-    assert_eq!(answer.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
+    let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
+    assert_eq!(response.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
     let tasks = Tasks::new();
     range(&config, &tasks).refused(&refused());
     close(&tasks).await;

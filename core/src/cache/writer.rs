@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use super::file::CacheFile;
 use super::stamp::Stamp;
-use crate::key_value::Snapshot;
-use crate::mutex::locked;
+use crate::kv_client::Snapshot;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 

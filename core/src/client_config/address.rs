@@ -97,7 +97,7 @@ pub(super) fn parse_all(endpoints: &[String], tls_is_set: bool, problems: &mut V
         match Address::parse(endpoint, tls_is_set) {
             Ok(address) if addresses.contains(&address) => {}
             Ok(address) => addresses.push(address),
-            Err(why) => problems.push(format!("endpoints[{index}] {:?}: {why}", shown(endpoint))),
+            Err(why) => problems.push(format!("endpoints[{index}] {:?}: {why}", redacted(endpoint))),
         }
     }
     let plain = addresses.iter().any(|address| !address.is_tls());
@@ -110,7 +110,7 @@ pub(super) fn parse_all(endpoints: &[String], tls_is_set: bool, problems: &mut V
 }
 
 /// An endpoint for messages: everything before an @ is replaced, because it may be a password.
-pub(super) fn shown(endpoint: &str) -> Cow<'_, str> {
+pub(super) fn redacted(endpoint: &str) -> Cow<'_, str> {
     match endpoint.rsplit_once('@') {
         None => Cow::Borrowed(endpoint),
         Some((_, host)) => Cow::Owned(format!("***@{host}")),

@@ -25,7 +25,7 @@ pub(crate) enum Password {
 
 impl Password {
     /// The same password, also after the program has changed its directory.
-    pub(crate) fn anchored(self) -> Self {
+    pub(crate) fn with_absolute_paths(self) -> Self {
         match self {
             Self::File(path) => Self::File(std::path::absolute(&path).unwrap_or(path)),
             given => given,

@@ -28,8 +28,8 @@ fn endpoints_are_read_as_written() {
         ("my_etcd:2379", false, "http://my_etcd:2379"),
         ("http://localhost:2379/", false, "http://localhost:2379"),
     ];
-    for (text, tls, shown) in table {
-        assert_eq!(Address::parse(text, tls).unwrap().to_string(), shown, "{text}");
+    for (text, tls, redacted) in table {
+        assert_eq!(Address::parse(text, tls).unwrap().to_string(), redacted, "{text}");
     }
 }
 
@@ -58,8 +58,8 @@ fn what_is_no_endpoint_is_refused() {
         ("a,b:1", "letters"),
     ];
     for (text, why) in table {
-        let said = Address::parse(text, false).unwrap_err();
-        assert!(said.contains(why), "{text:?}: {said}");
+        let message = Address::parse(text, false).unwrap_err();
+        assert!(message.contains(why), "{text:?}: {message}");
     }
     assert!(Address::parse(&format!("{}:1", "a".repeat(254)), false).is_err());
 }
@@ -92,7 +92,7 @@ fn everything_that_is_wrong_is_said_at_once() {
         .auto_sync_interval(Some(Duration::MAX))
         .keep_alive(Duration::from_secs(4), Duration::MAX)
         .cache_dir("/dev/null");
-    let said = refused(&config);
+    let message = refused(&config);
     let fields = [
         "endpoints[0] \"nowhere\"",
         "prefix: must not contain NUL",
@@ -106,7 +106,7 @@ fn everything_that_is_wrong_is_said_at_once() {
         "cache_dir: /dev/null is no directory",
     ];
     for field in fields {
-        assert!(said.contains(field), "{field} is not named in: {said}");
+        assert!(message.contains(field), "{field} is not named in: {message}");
     }
     assert!(refused(&ClientConfig::new(Vec::<String>::new())).contains("endpoints: must not be empty"));
 }
@@ -200,8 +200,8 @@ mod with_tls {
             (TlsConfig::new().cert(cert.clone()).key(other), "other.key is not the key of the certificate in "),
             (TlsConfig::new().cert(key.clone()).key(key), "client.key"),
         ] {
-            let said = refused(&with(tls));
-            assert!(said.contains(named), "{named} is not in: {said}");
+            let message = refused(&with(tls));
+            assert!(message.contains(named), "{named} is not in: {message}");
         }
     }
 
@@ -235,8 +235,8 @@ mod with_tls {
             (TlsConfig::new().server_name("a b"), "tls.server_name:"),
         ];
         for (tls, why) in table {
-            let said = refused(&with(tls));
-            assert!(said.contains(why), "{why} is not in: {said}");
+            let message = refused(&with(tls));
+            assert!(message.contains(why), "{why} is not in: {message}");
         }
     }
 
@@ -267,7 +267,10 @@ fn one_text_may_name_several_endpoints() {
     }
     assert!(refused(&ClientConfig::new(["a:1,"])).contains("endpoints[0] \"\": the port is missing"));
     for password in ["hu,sh", "hu;sh"] {
-        let said = refused(&ClientConfig::new([format!("http://user:{password}@a:1")]));
-        assert!(said.contains("must not contain a user") && !said.contains("hu") && !said.contains("sh"), "{said}");
+        let message = refused(&ClientConfig::new([format!("http://user:{password}@a:1")]));
+        assert!(
+            message.contains("must not contain a user") && !message.contains("hu") && !message.contains("sh"),
+            "{message}"
+        );
     }
 }

@@ -50,8 +50,8 @@ impl Member {
 }
 
 impl MemberStatus {
-    pub(super) fn new(member: Member, answer: Result<PbStatusResponse, String>) -> Self {
-        match answer {
+    pub(super) fn new(member: Member, response: Result<PbStatusResponse, String>) -> Self {
+        match response {
             Err(error) => Self { member, error: Some(error), ..Self::default() },
             Ok(status) => Self {
                 error: None,

@@ -16,7 +16,7 @@ fn an_outage_leaves_one_in_flight_and_successes_bring_back_the_rest() {
         let begun: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
         assert_eq!(begun.len() as u32, state.limit);
         // All of them fail, which is one failure.
-        pauses.push(begun.iter().filter_map(|cuts| state.ended(*cuts, true)).max().expect("a pause"));
+        pauses.push(begun.iter().filter_map(|reductions| state.ended(*reductions, true)).max().expect("a pause"));
         begun.iter().for_each(|_| {
             state.left();
         });
@@ -24,8 +24,8 @@ fn an_outage_leaves_one_in_flight_and_successes_bring_back_the_rest() {
     assert_eq!(pauses.len() as u32, MAX.ilog2());
     assert!(pauses.is_sorted() && pauses.iter().all(|pause| *pause <= MAX_PAUSE), "{pauses:?}");
     for _ in 0..MAX {
-        let cuts = state.begin().expect("nothing is in flight");
-        assert_eq!(state.ended(cuts, false), None);
+        let reductions = state.begin().expect("nothing is in flight");
+        assert_eq!(state.ended(reductions, false), None);
         state.left();
     }
     assert_eq!((state.limit, state.pause), (MAX, MIN_PAUSE));
@@ -66,11 +66,11 @@ proptest! {
             if begins {
                 let limit = state.limit;
                 match state.begin() {
-                    Some(cuts) => in_flight.push(cuts),
+                    Some(reductions) => in_flight.push(reductions),
                     None => prop_assert!(in_flight.len() as u32 >= limit),
                 }
-            } else if let Some(cuts) = in_flight.pop() {
-                state.ended(cuts, fails);
+            } else if let Some(reductions) = in_flight.pop() {
+                state.ended(reductions, fails);
                 let free = state.left();
                 prop_assert!(free + in_flight.len() as u32 <= MAX.max(in_flight.len() as u32));
             }
@@ -94,8 +94,8 @@ async fn all_work_gets_its_turn_also_if_some_fails_or_is_dropped() {
                     if number % 50 == 7 { Err(Error::new(ErrorKind::Unavailable, "test")) } else { Ok(()) }
                 };
                 // Some give up while they wait for their turn.
-                let time_limit = Duration::from_millis(if number % 9 == 8 { 15 } else { 600_000 });
-                tokio::time::timeout(time_limit, limit.run(work)).await.is_ok()
+                let max_wait = Duration::from_millis(if number % 9 == 8 { 15 } else { 600_000 });
+                tokio::time::timeout(max_wait, limit.run(work)).await.is_ok()
             })
         })
         .collect();

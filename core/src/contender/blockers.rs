@@ -4,9 +4,8 @@ use std::collections::HashMap;
 
 use futures_util::future::{BoxFuture, FutureExt, select_all};
 
-use crate::key_value::KeyValue;
 use crate::keyspace::only_segment;
-use crate::range::Range;
+use crate::kv_client::{KeyValue, Range};
 use crate::watch::{Change, Update, Watches};
 
 /// Up to this many predecessors get a watch each, so that a release wakes only those who wait for that key. For more,

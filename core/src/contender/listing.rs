@@ -5,13 +5,10 @@ use std::time::SystemTime;
 
 use super::Mode;
 use crate::error::{ErrorKind, Result};
-use crate::key_value::KeyValue;
 use crate::keyspace::Keyspace;
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KeyValue, KvClient, Op, Range, Txn};
 use crate::session::Process;
 use crate::transport::CallKind;
-use crate::txn::{Op, Txn};
 
 /// How many session records one transaction reads. etcd allows 128 operations by default.
 const RECORDS_PER_REQUEST: usize = 100;

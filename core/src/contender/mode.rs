@@ -6,9 +6,8 @@
 use std::cmp::Reverse;
 
 use crate::error::{Error, Result};
-use crate::key_value::KeyValue;
 use crate::keyspace::{SHARED_MARK, only_segment, prefix_end};
-use crate::range::{Order, Range};
+use crate::kv_client::{KeyValue, Order, Range};
 
 /// With whom a contender shares the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

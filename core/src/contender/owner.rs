@@ -9,13 +9,12 @@ use tokio_util::sync::CancellationToken;
 use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::WRITE_TIMEOUT;
-use crate::lease::{CLOSED, Lease};
+use crate::kv_client::{Cmp, Compare, Guard, WRITE_TIMEOUT};
+use crate::lease_client::{CLOSED, Lease};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{Describe, Listed};
 use crate::time::{Deadline, jittered};
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Guard};
 use crate::watch::{WATCH_DELAY, Watches};
 
 mod writes;
@@ -48,7 +47,7 @@ impl Describe for Holding {
 
     fn state(&self) -> &'static str {
         match self.state.over.load(Ordering::Acquire) {
-            true if self.state.given_back.load(Ordering::Acquire) => "released",
+            true if self.state.released.load(Ordering::Acquire) => "released",
             true => "lost",
             false => self.lease.state(),
         }
@@ -63,15 +62,15 @@ struct OwnershipState {
     /// Whether the key was deleted by someone else before the lease expired.
     key_gone: AtomicBool,
     /// Whether it was released while it was held.
-    given_back: AtomicBool,
+    released: AtomicBool,
     /// Cancelled when the lease is lost or the ownership ends for another reason.
     ended: CancellationToken,
 }
 
 impl OwnershipState {
-    fn give_back(&self) {
+    fn mark_released(&self) {
         if !self.ended.is_cancelled() {
-            self.given_back.store(true, Ordering::Release);
+            self.released.store(true, Ordering::Release);
         }
         self.end();
     }
@@ -95,7 +94,7 @@ impl OwnershipState {
         if self.key_gone.load(Ordering::Acquire) {
             return Some(LossReason::Deleted);
         }
-        (!self.given_back.load(Ordering::Acquire)).then(|| lease.loss_reason())
+        (!self.released.load(Ordering::Acquire)).then(|| lease.loss_reason())
     }
 }
 
@@ -122,7 +121,7 @@ impl Owner {
         let state = Arc::new(OwnershipState {
             over: AtomicBool::new(false),
             key_gone: AtomicBool::new(false),
-            given_back: AtomicBool::new(false),
+            released: AtomicBool::new(false),
             ended,
         });
         let contender = entry.key.clone();
@@ -173,13 +172,13 @@ impl Owner {
         let (state, lease) = (self.state.clone(), self.lease.clone());
         async move {
             state.ended.cancelled().await;
-            !state.given_back.load(Ordering::Acquire) && lease.why_lost() != Some(CLOSED)
+            !state.released.load(Ordering::Acquire) && lease.why_lost() != Some(CLOSED)
         }
     }
 
     /// Whether it was released by its owner, including by closing the client.
-    pub(crate) fn was_given_back(&self) -> bool {
-        self.state.given_back.load(Ordering::Acquire) || self.lease.why_lost() == Some(CLOSED)
+    pub(crate) fn was_released(&self) -> bool {
+        self.state.released.load(Ordering::Acquire) || self.lease.why_lost() == Some(CLOSED)
     }
 
     /// Why it was lost. None while it is held, and if it was released.
@@ -211,8 +210,8 @@ impl Owner {
     }
 
     /// Ends the ownership locally. The key must still be deleted, by releasing or dropping the owner.
-    pub(crate) fn give_back(&self) {
-        self.state.give_back();
+    pub(crate) fn mark_released(&self) {
+        self.state.mark_released();
     }
 
     /// Ends the ownership and deletes the key in the background, as dropping the owner does.
@@ -221,7 +220,7 @@ impl Owner {
         if self.is_held()
             && let Ok(mut release) = self.release.try_lock()
         {
-            self.state.give_back();
+            self.state.mark_released();
             release.entry = None;
         }
     }
@@ -250,7 +249,7 @@ impl Owner {
             self.state.end();
             return release.result.insert(Err(lost)).clone();
         }
-        self.state.give_back();
+        self.state.mark_released();
         // Set if a delete was sent and its answer was lost. If the key is then gone, our own delete may be the reason,
         // and sending another one is harmless.
         let mut uncertain = false;
@@ -302,7 +301,7 @@ impl Owner {
 impl Drop for Owner {
     fn drop(&mut self) {
         // Dropping the queue entry, which this owner contains, deletes the key.
-        self.state.give_back();
+        self.state.mark_released();
     }
 }
 

@@ -3,12 +3,9 @@
 
 use super::Mode;
 use crate::error::Result;
-use crate::key_value::KeyValue;
 use crate::keyspace::only_segment;
-use crate::kv_client::KvClient;
-use crate::range::{Order, Range};
+use crate::kv_client::{KeyValue, KvClient, Op, OpResult, Order, Range, Txn};
 use crate::transport::CallKind;
-use crate::txn::{Op, OpResult, Txn};
 
 /// The first contender, with its value.
 pub(super) async fn first(kv_client: &KvClient, queue: &str) -> Result<Option<KeyValue>> {

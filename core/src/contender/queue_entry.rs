@@ -5,11 +5,9 @@ use tokio_util::sync::CancellationToken;
 use super::withdrawal::{Presence, withdraw};
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::kv_client::KvClient;
+use crate::kv_client::{KeyValue, KvClient, OpResult};
 use crate::session::{Name, Session, delete_created_until};
 use crate::transport::CallKind;
-use crate::txn::OpResult;
 
 mod entering;
 mod turn;

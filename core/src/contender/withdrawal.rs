@@ -8,8 +8,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
-use crate::mutex::locked;
 use crate::session::{Session, delete_created_until};
+use crate::sync::locked;
 use crate::time::{Backoff, BootTime, Deadline};
 use crate::transport::CallKind;
 
@@ -77,7 +77,7 @@ pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str,
     while lease.is_held() {
         match try_withdraw(kv_client, session, key, presence).await {
             Ok(()) => return,
-            Err(Unsettled { error, is_absent }) => {
+            Err(WithdrawError { error, is_absent }) => {
                 tracing::debug!(%error, key, "withdrawing a contender failed; trying again");
                 if is_absent && error.kind() == ErrorKind::ResourceExhausted {
                     // A full store does not accept the put that raises the fence. But it does not accept an earlier put
@@ -99,19 +99,24 @@ pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str,
 }
 
 /// Why the key could not be withdrawn.
-struct Unsettled {
+struct WithdrawError {
     error: Error,
     /// The key is absent, but an earlier request may still put it.
     is_absent: bool,
 }
 
-impl From<Error> for Unsettled {
+impl From<Error> for WithdrawError {
     fn from(error: Error) -> Self {
         Self { error, is_absent: false }
     }
 }
 
-async fn try_withdraw(kv_client: &KvClient, session: &Session, key: &str, presence: Presence) -> Result<(), Unsettled> {
+async fn try_withdraw(
+    kv_client: &KvClient,
+    session: &Session,
+    key: &str,
+    presence: Presence,
+) -> Result<(), WithdrawError> {
     let created = match presence {
         Presence::Absent => return Ok(()),
         Presence::At(revision) => revision,
@@ -120,7 +125,7 @@ async fn try_withdraw(kv_client: &KvClient, session: &Session, key: &str, presen
             // The key can be deleted even if the fence was not raised. But only the fence ensures that no earlier
             // request puts it again.
             session.delete_key(kv_client, key).await?;
-            return raised.map_err(|error| Unsettled { error, is_absent: true });
+            return raised.map_err(|error| WithdrawError { error, is_absent: true });
         }
     };
     // If this request is sent twice, a late copy deletes this incarnation of the key or nothing.

@@ -79,7 +79,7 @@ impl<'de> Deserialize<'de> for Fields {
                     };
                     let value =
                         object.next_value().map_err(|_| A::Error::custom(format_args!("{field}: not a text")))?;
-                    if let Some(Text(value)) = value {
+                    if let Some(LossyString(value)) = value {
                         *known = value;
                     }
                 }
@@ -127,9 +127,9 @@ struct Metadata(BTreeMap<String, String>);
 
 impl<'de> Deserialize<'de> for Metadata {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Texts;
+        struct Strings;
 
-        impl<'de> Visitor<'de> for Texts {
+        impl<'de> Visitor<'de> for Strings {
             type Value = Metadata;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -138,33 +138,33 @@ impl<'de> Deserialize<'de> for Metadata {
 
             fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Metadata, A::Error> {
                 let mut found = BTreeMap::new();
-                while let Some((Text(key), value)) = object.next_entry::<Text, Option<Text>>()? {
+                while let Some((LossyString(key), value)) = object.next_entry::<LossyString, Option<LossyString>>()? {
                     found.insert(key, value.map_or(String::new(), |value| value.0));
                 }
                 Ok(Metadata(found))
             }
         }
 
-        deserializer.deserialize_map(Texts)
+        deserializer.deserialize_map(Strings)
     }
 }
 
 /// A string in which invalid Unicode is replaced by U+FFFD, as in Go.
-struct Text(String);
+struct LossyString(String);
 
-impl<'de> Deserialize<'de> for Text {
+impl<'de> Deserialize<'de> for LossyString {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Bytes;
 
         impl Visitor<'_> for Bytes {
-            type Value = Text;
+            type Value = LossyString;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a text")
             }
 
-            fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Text, E> {
-                Ok(Text(match String::from_utf8_lossy(bytes) {
+            fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<LossyString, E> {
+                Ok(LossyString(match String::from_utf8_lossy(bytes) {
                     Cow::Borrowed(text) => text.to_owned(),
                     Cow::Owned(_) => String::from_utf8_lossy(&without_surrogates(bytes)).into_owned(),
                 }))

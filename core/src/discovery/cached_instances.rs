@@ -8,8 +8,8 @@ use crate::cache::{CacheFallback, CachedRange, Stamp, State};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Error;
-use crate::key_value::{KeyValue, Snapshot};
 use crate::keyspace::Keyspace;
+use crate::kv_client::{KeyValue, Snapshot};
 use crate::time::BootTime;
 
 /// The last known instances of one service. Does not keep the client alive.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::listed_instance::ListedInstance;
 use super::service_event::{ServiceEvent, ServiceEventKind};
 use crate::descriptor::{Descriptor, ServiceEntry};
-use crate::key_value::KeyValue;
 use crate::keyspace::Keyspace;
+use crate::kv_client::KeyValue;
 use crate::watch::{Change, Update};
 
 /// The instances of one service, as of the last event.

@@ -9,17 +9,17 @@ use crate::time::BootTime;
 
 /// Instances that lose etcd together leave the list one after another, while their leases end. Those that have left within
 /// this time come back together.
-const LEAVING_TOGETHER: Duration = Duration::from_secs(30);
+const GROUP_WINDOW: Duration = Duration::from_secs(30);
 
 /// How many of them are remembered, besides those that the view has shown until now.
-const MAX_LEFT: usize = 10_000;
+const MAX_REMOVED: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(super) struct LastInstances {
     /// For how long an empty list is replaced; zero for never.
     keep_for: Duration,
     /// The instances that have left the list lately, by their ids.
-    left: BTreeMap<String, (BootTime, Arc<ListedInstance>)>,
+    removed: BTreeMap<String, (BootTime, Arc<ListedInstance>)>,
     /// While the last instances are kept: until when.
     until: Option<BootTime>,
 }
@@ -51,19 +51,19 @@ impl LastInstances {
             self.until = None;
             return found;
         }
-        self.left.retain(|_, (since, _)| now < since.plus(LEAVING_TOGETHER));
-        while self.left.len() > MAX_LEFT {
-            self.left.pop_first();
+        self.removed.retain(|_, (since, _)| now < since.plus(GROUP_WINDOW));
+        while self.removed.len() > MAX_REMOVED {
+            self.removed.pop_first();
         }
-        self.left.extend(shown.iter().map(|instance| (instance.id.clone(), (now, instance.clone()))));
+        self.removed.extend(shown.iter().map(|instance| (instance.id.clone(), (now, instance.clone()))));
         for instance in &found {
-            self.left.remove(&instance.id);
+            self.removed.remove(&instance.id);
         }
-        if !found.is_empty() || self.left.is_empty() {
+        if !found.is_empty() || self.removed.is_empty() {
             return found;
         }
         self.until = Some(now.plus(self.keep_for));
-        std::mem::take(&mut self.left).into_values().map(|(_, instance)| instance).collect()
+        std::mem::take(&mut self.removed).into_values().map(|(_, instance)| instance).collect()
     }
 }
 

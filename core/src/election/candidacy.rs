@@ -200,7 +200,7 @@ impl Candidacy {
     /// latest when the candidacy is dropped.
     pub async fn resign(&self) -> Result<()> {
         if let Some(leadership) = self.leadership() {
-            leadership.give_back();
+            leadership.mark_released();
         }
         self.ended.cancel();
         // This wait is short: the task sends no request before it ends.

@@ -2,7 +2,7 @@
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 
 /// The current leader of an election, as every client sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,11 +8,10 @@ use super::{Leader, Observation, check_identity};
 use crate::client::Client;
 use crate::contender::Owner;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::PutOptions;
+use crate::kv_client::{Guard, PutOptions};
 use crate::loss_reason::LossReason;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::Deadline;
-use crate::txn::Guard;
 
 /// A leadership. It lives until it is resigned, dropped or lost; a timeout of the call that won it does not matter.
 ///
@@ -190,13 +189,13 @@ impl Leadership {
     }
 
     /// Ends the leadership locally. Its key is deleted later, by resigning or dropping.
-    pub(super) fn give_back(&self) {
-        self.owner.give_back();
+    pub(super) fn mark_released(&self) {
+        self.owner.mark_released();
     }
 
     /// Whether the leadership was given back by its holder or by closing the client.
-    pub(crate) fn was_given_back(&self) -> bool {
-        self.owner.was_given_back()
+    pub(crate) fn was_released(&self) -> bool {
+        self.owner.was_released()
     }
 }
 

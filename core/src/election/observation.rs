@@ -4,7 +4,7 @@ use self::candidate_queue::CandidateQueue;
 use super::Leader;
 use crate::client::Client;
 use crate::error::{Error, Result};
-use crate::range::Range;
+use crate::kv_client::Range;
 use crate::watch::Watch;
 
 mod candidate_queue;

@@ -7,8 +7,7 @@ use std::time::Duration;
 use self::key_map::{KeyMap, KeyMapUpdater};
 use super::Kv;
 use crate::error::{Error, Result};
-use crate::key_value::{KeyValue, Listing};
-use crate::range::Range;
+use crate::kv_client::{KeyValue, Listing, Range};
 use crate::view::{self, Content, Reader, Seen, Writer};
 
 mod key_map;

@@ -2,9 +2,8 @@
 
 use crate::client::Client;
 use crate::error::{Error, Result};
-use crate::key_value::KeyValue;
 use crate::kv::Kv;
-use crate::range::Range;
+use crate::kv_client::{KeyValue, Range};
 use crate::tasks::Tasks;
 use crate::watch;
 

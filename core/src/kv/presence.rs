@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use super::Kv;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::range::{Range, check_key, check_lease};
+use crate::kv_client::{Compare, KeyValue, Op, Range, Txn, check_key, check_lease};
 use crate::time::Deadline;
 use crate::transport::CallKind;
-use crate::txn::{Compare, Op, Txn};
 use crate::watch::{Change, Update};
 
 const WAIT_FOR: &str = "kv.wait_for";

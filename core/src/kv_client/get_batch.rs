@@ -17,25 +17,22 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::KvClient;
+use super::{KeyValue, KvClient, Op, OpResult, Txn, TxnResult, check_key};
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::mutex::locked;
-use crate::range::check_key;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::CallKind;
-use crate::txn::{Op, OpResult, Txn, TxnResult};
 
 /// The maximum number of gets in one request. All of them wait for the largest value, and etcd accepts 128 operations
 /// by default.
 const MAX_GETS: usize = 32;
 /// If the values of one answer are larger than this in total, the next requests combine fewer gets.
-const LARGE_ANSWER: usize = 1 << 20;
+const LARGE_RESPONSE: usize = 1 << 20;
 /// After so many gets, requests combine as many gets as at first again.
 const REDUCED_FOR: usize = 1000;
 /// A get with less time left than this is not sent again after its combined request has timed out.
-const NO_TIME: Duration = Duration::from_millis(10);
+const MIN_RETRY_TIME: Duration = Duration::from_millis(10);
 
 /// The gets of one client. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -64,7 +61,7 @@ struct Get {
     number: u64,
     key: Vec<u8>,
     deadline: Deadline,
-    answer: oneshot::Sender<Answer>,
+    response: oneshot::Sender<Answer>,
 }
 
 #[derive(Debug)]
@@ -82,18 +79,18 @@ impl GetBatcher {
         // The deadline counts from here, whether or not the get is combined with others.
         let deadline = kv_client.deadline();
         let kv_client = kv_client.until(deadline);
-        let answer = match in_flight.is_alone {
+        let response = match in_flight.is_alone {
             true => Answer::Alone(key),
             false => self.get_with_others(&kv_client, tasks, key).await,
         };
-        match answer {
+        match response {
             Answer::Result(result) => result,
             Answer::Alone(key) => kv_client.get(key).await,
         }
     }
 
     async fn get_with_others(&self, kv_client: &KvClient, tasks: &Tasks, key: Vec<u8>) -> Answer {
-        let (waiting_get, answer) = self.enqueue(key, kv_client.deadline());
+        let (waiting_get, response) = self.enqueue(key, kv_client.deadline());
         yield_once().await;
         // The first get that continues takes all waiting gets.
         let mut batch = waiting_get.take();
@@ -106,15 +103,15 @@ impl GetBatcher {
             tasks.spawn(self.clone().send_batch(kv_client.clone(), batch));
         }
         // The task that sent the request was stopped because the client closed.
-        answer.await.unwrap_or_else(|_| Answer::Result(Err(Error::closed(kv_client.op()))))
+        response.await.unwrap_or_else(|_| Answer::Result(Err(Error::closed(kv_client.op()))))
     }
 
     fn enqueue(&self, key: Vec<u8>, deadline: Deadline) -> (WaitingGet<'_>, oneshot::Receiver<Answer>) {
-        let (answer, receiver) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
         let mut state = self.state();
         state.last_number += 1;
         let number = state.last_number;
-        state.waiting.push_back(Get { number, key, deadline, answer });
+        state.waiting.push_back(Get { number, key, deadline, response });
         (WaitingGet { get_batcher: self, number }, receiver)
     }
 
@@ -143,7 +140,7 @@ impl GetBatcher {
             OpResult::Get(kvs) => kvs.as_slice(),
             _ => &[],
         });
-        if values.map(|kv| kv.value.len()).sum::<usize>() > LARGE_ANSWER {
+        if values.map(|kv| kv.value.len()).sum::<usize>() > LARGE_RESPONSE {
             self.shrink(ErrorKind::ResourceExhausted, results.len());
         }
     }
@@ -172,23 +169,23 @@ impl GetBatcher {
 
 impl Get {
     fn complete(self, result: OpResult) {
-        let answer = match result {
+        let response = match result {
             OpResult::Get(mut kvs) => Answer::Result(Ok(kvs.pop())),
             // The server returned the result of a different operation.
             _ => Answer::Alone(self.key),
         };
         // The caller may have dropped its future.
-        drop(self.answer.send(answer));
+        drop(self.response.send(response));
     }
 
     fn fail(self, error: &Error) {
-        let has_time = self.deadline.remaining().is_none_or(|left| left > NO_TIME);
+        let has_time = self.deadline.remaining().is_none_or(|left| left > MIN_RETRY_TIME);
         let is_over = error.kind() == ErrorKind::DeadlineExceeded;
-        let answer = match concerns_all_gets(error) && !(is_over && has_time) {
+        let response = match concerns_all_gets(error) && !(is_over && has_time) {
             true => Answer::Result(Err(error.clone().with_key(&self.key))),
             false => Answer::Alone(self.key),
         };
-        drop(self.answer.send(answer));
+        drop(self.response.send(response));
     }
 }
 

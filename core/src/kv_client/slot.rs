@@ -3,7 +3,7 @@
 use std::pin::pin;
 
 use super::KvClient;
-use crate::concurrency_limit::{ConcurrencyLimit, Turn};
+use crate::concurrency_limit::{ConcurrencyLimit, Permit};
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::{BootTime, Deadline};
 
@@ -18,19 +18,19 @@ impl KvClient {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Turn<'a>, Deadline)> {
+    pub(crate) async fn slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Permit<'a>, Deadline)> {
         let started = BootTime::now();
         let deadline = || {
             let silence = started.max(self.transport.monitor().activity().last_result()).elapsed();
             self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))
         };
         // Kept across timeouts, because it has our place in the queue.
-        let mut turn = pin!(limit.turn());
+        let mut permit = pin!(limit.permit());
         loop {
-            let turn = deadline().limit(&mut turn).await;
-            match (turn, deadline()) {
+            let permit = deadline().limit(&mut permit).await;
+            match (permit, deadline()) {
                 (_, deadline) if deadline.has_passed() => break,
-                (Ok(turn), deadline) => return Ok((turn, deadline)),
+                (Ok(permit), deadline) => return Ok((permit, deadline)),
                 (Err(_), _) => {}
             }
         }

@@ -15,7 +15,7 @@ use crate::client::Client;
 use crate::contender::{AcquireRequest, Mode};
 use crate::error::{Error, Result};
 use crate::keyspace;
-use crate::lease::Ttl;
+use crate::lease_client::Ttl;
 use crate::monitoring::Kind;
 use crate::time::{Backoff, Deadline, wall_clock};
 

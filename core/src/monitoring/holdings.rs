@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Monitor;
 use super::status::HoldingStatus;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::unix_seconds;
 
 /// What a client can hold or follow.

@@ -17,7 +17,7 @@ use super::holdings::Kind;
 use super::status::{ClientStatus, HoldingStatus};
 use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// From a fast local request to the default request timeout, in seconds.
 const BUCKETS: [f64; 14] = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 8.0];
@@ -161,8 +161,8 @@ impl Metrics {
     }
 
     /// Records the end of a request.
-    pub(crate) fn request<T>(&self, operation: &'static str, duration: Duration, answer: &error::Result<T>) {
-        let result = answer.as_ref().map_or_else(|error| Outcome::Failed(error.kind()), |_| Outcome::Ok);
+    pub(crate) fn request<T>(&self, operation: &'static str, duration: Duration, response: &error::Result<T>) {
+        let result = response.as_ref().map_or_else(|error| Outcome::Failed(error.kind()), |_| Outcome::Ok);
         let labels = RequestLabels { operation, result };
         if let Some(histogram) = self.requests.get(&labels) {
             return histogram.observe(duration.as_secs_f64());

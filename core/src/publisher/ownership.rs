@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot, Update};
 
 /// How many leases are remembered. A key under an older one was deleted long ago, when that lease ended.
@@ -14,7 +14,7 @@ const MAX_LEASES: usize = 8;
 
 /// The condition of the next write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Basis {
+pub(super) enum Precondition {
     /// No condition: the newer registration wins.
     Anything,
     /// The key does not exist.
@@ -36,7 +36,7 @@ pub(super) enum Found {
 
 #[derive(Debug)]
 pub(super) struct Ownership {
-    basis: Basis,
+    precondition: Precondition,
     /// The leases of this registration, the newest last.
     leases: VecDeque<i64>,
     /// The value that was written last, and the revision at which the key was last seen.
@@ -52,13 +52,22 @@ pub(super) struct Ownership {
 
 impl Ownership {
     pub(super) fn new(exclusive: bool) -> Self {
-        let basis = if exclusive { Basis::Absent } else { Basis::Anything };
+        let precondition = if exclusive { Precondition::Absent } else { Precondition::Anything };
         let (leases, value) = (VecDeque::new(), Arc::default());
-        Self { basis, leases, value, seen: 0, was_stored: false, is_withdrawn: false, exclusive, uncertain: false }
+        Self {
+            precondition,
+            leases,
+            value,
+            seen: 0,
+            was_stored: false,
+            is_withdrawn: false,
+            exclusive,
+            uncertain: false,
+        }
     }
 
-    pub(super) fn basis(&self) -> Basis {
-        self.basis
+    pub(super) fn precondition(&self) -> Precondition {
+        self.precondition
     }
 
     pub(super) fn is_uncertain(&self) -> bool {
@@ -71,7 +80,7 @@ impl Ownership {
 
     /// Whether the key is known to be deleted.
     pub(super) fn is_gone(&self) -> bool {
-        self.basis == Basis::Absent
+        self.precondition == Precondition::Absent
     }
 
     pub(super) fn granted(&mut self, lease: i64) {
@@ -83,52 +92,52 @@ impl Ownership {
 
     /// etcd does not know the current lease any more. So it has deleted the key, too.
     pub(super) fn lease_is_gone(&mut self) {
-        if matches!(self.basis, Basis::At(_)) {
-            self.basis = Basis::Absent;
+        if matches!(self.precondition, Precondition::At(_)) {
+            self.precondition = Precondition::Absent;
         }
     }
 
     /// A write of `value` was applied at `revision`.
     pub(super) fn stored(&mut self, revision: i64, value: Arc<[u8]>) {
-        self.basis = Basis::At(revision);
+        self.precondition = Precondition::At(revision);
         (self.seen, self.value) = (revision, value);
         (self.was_stored, self.is_withdrawn, self.uncertain) = (true, false, false);
     }
 
     /// Whether the key may exist under one of our leases.
-    pub(super) fn may_be_there(&self) -> bool {
-        self.uncertain || matches!(self.basis, Basis::At(_))
+    pub(super) fn may_exist(&self) -> bool {
+        self.uncertain || matches!(self.precondition, Precondition::At(_))
     }
 
     /// The key was deleted because the registration is paused, or `found` was there instead of what was seen last. If that
     /// is ours too, it must be deleted again. If it is another process's, the next write is refused.
     pub(super) fn withdrawn(&mut self, found: Option<&KeyValue>, revision: i64) {
-        (self.basis, self.seen) = match found {
-            None => (Basis::Absent, revision),
-            Some(ours) if self.is_ours(ours) => (Basis::At(ours.mod_revision), ours.mod_revision),
-            Some(_) => (Basis::Absent, self.seen),
+        (self.precondition, self.seen) = match found {
+            None => (Precondition::Absent, revision),
+            Some(ours) if self.is_ours(ours) => (Precondition::At(ours.mod_revision), ours.mod_revision),
+            Some(_) => (Precondition::Absent, self.seen),
         };
         (self.is_withdrawn, self.uncertain) = (true, false);
     }
 
     /// The answer to a write was lost. The write may have been applied or may still be, so the next one is conditional.
-    pub(super) fn lost_answer(&mut self) {
+    pub(super) fn lost_response(&mut self) {
         self.uncertain = true;
-        if self.basis == Basis::Anything {
-            self.basis = Basis::Absent;
+        if self.precondition == Precondition::Anything {
+            self.precondition = Precondition::Absent;
         }
     }
 
     /// A write of `value` under `lease` was refused because its condition did not hold; `found` is the current key.
     pub(super) fn refused(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> Found {
         match found {
-            None => self.basis = Basis::Absent,
+            None => self.precondition = Precondition::Absent,
             // An earlier write of ours whose answer was lost.
             Some(found) if found.lease == lease && found.value == value => return Found::Ours(found.mod_revision),
             // The first write of a registration replaces any other one, unless the registration is exclusive.
             Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
                 self.seen = found.mod_revision;
-                self.basis = Basis::At(found.mod_revision);
+                self.precondition = Precondition::At(found.mod_revision);
             }
             Some(found) => return Found::Taken(found.value),
         }
@@ -172,14 +181,14 @@ impl Ownership {
 
     fn saw_key(&mut self, key: Option<KeyValue>) -> Found {
         let Some(kv) = key else {
-            self.basis = Basis::Absent;
+            self.precondition = Precondition::Absent;
             return Found::Outdated;
         };
         if !self.may_replace(&kv) {
             return Found::Taken(kv.value);
         }
         self.seen = kv.mod_revision;
-        self.basis = Basis::At(kv.mod_revision);
+        self.precondition = Precondition::At(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
         let is_newest = kv.value == *self.value;
         if is_newest && self.leases.back() == Some(&kv.lease) { Found::Ours(kv.mod_revision) } else { Found::Outdated }

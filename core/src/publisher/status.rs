@@ -9,9 +9,9 @@ use tokio::sync::Notify;
 
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KvClient;
-use crate::lease::{Lease, Ttl};
+use crate::lease_client::{Lease, Ttl};
 use crate::monitoring::Describe;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// Users configure their logs by this name.
 pub(super) const LOG: &str = "gocore_etcd_core::registry";
@@ -109,7 +109,7 @@ impl Shared {
             is_ended: false,
             awaited: u64::from(!plan.background),
             lease: None,
-            is_there: false,
+            exists: false,
             state: RegistrationState::Recovering,
             stored: 0,
             failure: None,
@@ -151,13 +151,13 @@ impl Shared {
                 let (key, what) = (self.printable_key(), self.subject.choose("an instance", "a published key"));
                 tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
             }
-            (RegistrationState::Recovering, _) => self.log_return(),
+            (RegistrationState::Recovering, _) => self.log_restored(),
             _ => {}
         }
     }
 
     /// Logs that others see the instance again.
-    pub(super) fn log_return(&self) {
+    pub(super) fn log_restored(&self) {
         self.kv_client.transport().monitor().metrics().registered_again();
         let what = self.subject.choose("an instance is registered", "a key is published");
         tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
@@ -216,7 +216,7 @@ pub(super) struct Status {
     /// The current lease, or the last one.
     pub(super) lease: Option<Lease>,
     /// Whether the key was written under this lease and has not been deleted since, as far as is known.
-    is_there: bool,
+    exists: bool,
     /// The state that was published last.
     state: RegistrationState,
     /// The newest version that was stored.
@@ -287,7 +287,7 @@ impl Status {
     /// The state. It compares clocks itself, so it is right even if the background task had no time to run.
     pub(super) fn state(&self) -> RegistrationState {
         match &self.lease {
-            Some(lease) if self.is_there => match lease.is_held() {
+            Some(lease) if self.exists => match lease.is_held() {
                 true if lease.is_fresh() => RegistrationState::Registered,
                 true => RegistrationState::Suspect,
                 false => RegistrationState::Recovering,
@@ -298,7 +298,7 @@ impl Status {
 
     /// The instance is not in etcd, or no longer ours, for the reason that `state` says.
     pub(super) fn set_gone(&mut self, state: RegistrationState) {
-        (self.is_there, self.state) = (false, state);
+        (self.exists, self.state) = (false, state);
     }
 
     /// Whether somebody waits for the next attempt, because it is the first one for the newest version.
@@ -326,7 +326,7 @@ impl Status {
         let is_back = self.stored > 0 && self.state == RegistrationState::Recovering;
         self.stored = self.stored.max(version);
         self.failure = None;
-        (self.is_there, self.state) = (true, RegistrationState::Registered);
+        (self.exists, self.state) = (true, RegistrationState::Registered);
         is_back
     }
 

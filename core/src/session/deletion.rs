@@ -11,11 +11,9 @@ use std::time::Duration;
 use super::names::Names;
 use super::{Session, State};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{Cmp, Compare, KvClient, Op, Range, Txn};
 use crate::time::Backoff;
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Op, Txn};
 use crate::wire::LeaseTimeToLiveRequest;
 
 /// The pause between two attempts to delete what was restored.
@@ -81,7 +79,7 @@ impl State {
     async fn delete_unused_keys(&self) -> Result<()> {
         let kv_client = self.kv_client.clone().named("session.clean_up");
         let request = LeaseTimeToLiveRequest { id: self.lease.id(), keys: true };
-        let found = kv_client.ask(&request, &[], CallKind::Read).await?;
+        let found = kv_client.call(&request, &[], CallKind::Read).await?;
         let revision = found.header.map_or(0, |header| header.revision);
         for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record) {
             // The name stays in use until the key is gone, so that no new contender takes the key for its own.

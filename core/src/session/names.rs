@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
 use crate::keyspace::SHARED_MARK;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// The names that are in use.
 #[derive(Debug)]

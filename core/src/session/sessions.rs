@@ -12,14 +12,14 @@ use super::{Process, Session, State, put_record};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::KvClient;
-use crate::lease::{CLOSED, Lease, Leases, Purpose, Ttl};
-use crate::mutex::locked;
+use crate::lease_client::{CLOSED, Lease, LeaseClient, Purpose, Ttl};
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::watch::Watches;
 
 /// How many sessions to try if each one has ended or become suspect before it could be joined.
-const MAX_TURNS: u32 = 4;
+const MAX_JOIN_ATTEMPTS: u32 = 4;
 
 /// The sessions of one client, one for each TTL. Clones share them.
 #[derive(Clone)]
@@ -28,23 +28,29 @@ pub(crate) struct Sessions(Arc<Inner>);
 struct Inner {
     kv_client: KvClient,
     tasks: Tasks,
-    leases: Leases,
+    leases: LeaseClient,
     watches: Watches,
     keyspace: Keyspace,
     current: Mutex<HashMap<Ttl, Slot>>,
 }
 
 /// A session that has started or is starting. All callers that wait for it share this future.
-type Beginning = Shared<BoxFuture<'static, Result<Arc<State>>>>;
+type PendingSession = Shared<BoxFuture<'static, Result<Arc<State>>>>;
 
 struct Slot {
     /// Distinguishes this session from a later one with the same TTL.
     number: u64,
-    beginning: Beginning,
+    pending: PendingSession,
 }
 
 impl Sessions {
-    pub(crate) fn new(kv_client: KvClient, tasks: Tasks, leases: Leases, watches: Watches, keyspace: Keyspace) -> Self {
+    pub(crate) fn new(
+        kv_client: KvClient,
+        tasks: Tasks,
+        leases: LeaseClient,
+        watches: Watches,
+        keyspace: Keyspace,
+    ) -> Self {
         let current = Mutex::new(HashMap::new());
         Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current }))
     }
@@ -55,11 +61,11 @@ impl Sessions {
     /// Safe: a separate task starts the session, and other callers can still join it. If nobody does, it ends after its
     /// TTL.
     pub(crate) async fn join(&self, ttl: Ttl, op: &'static str, deadline: Deadline) -> Result<Session> {
-        for turn in 0..MAX_TURNS {
-            let (number, beginning, is_new) = self.current(ttl);
+        for turn in 0..MAX_JOIN_ATTEMPTS {
+            let (number, pending, is_new) = self.current(ttl);
             let began = tokio::select! {
                 biased;
-                began = deadline.limit(beginning) => began,
+                began = deadline.limit(pending) => began,
                 () = self.0.tasks.closing() => return Err(Error::closed(op)),
             };
             match began {
@@ -89,12 +95,12 @@ impl Sessions {
     }
 
     /// The current session with this TTL, and whether this call has started it.
-    fn current(&self, ttl: Ttl) -> (u64, Beginning, bool) {
+    fn current(&self, ttl: Ttl) -> (u64, PendingSession, bool) {
         let mut current = locked(&self.0.current);
         let is_new = !current.contains_key(&ttl);
         let slot = current.entry(ttl).or_insert_with(|| {
-            let beginning = self.clone().begin(ttl).boxed().shared();
-            let (sessions, driver, number) = (self.clone(), beginning.clone(), fastrand::u64(..));
+            let pending = self.clone().begin(ttl).boxed().shared();
+            let (sessions, driver, number) = (self.clone(), pending.clone(), fastrand::u64(..));
             // Runs also while the client closes, because the future holds a reference to the map that contains it until
             // it has completed. It then completes at once, because its requests return `Closed`.
             self.0.tasks.spawn_cleanup(async move {
@@ -104,9 +110,9 @@ impl Sessions {
                     sessions.forget(ttl, number);
                 }
             });
-            Slot { number, beginning }
+            Slot { number, pending }
         });
-        (slot.number, slot.beginning.clone(), is_new)
+        (slot.number, slot.pending.clone(), is_new)
     }
 
     fn forget(&self, ttl: Ttl, number: u64) {
@@ -138,13 +144,13 @@ impl Sessions {
             users: watch::Sender::new(0),
             kv_client: self.0.kv_client.clone().named("session.fence"),
         });
-        tasks.spawn_cleanup(self.clone().look_after(state.clone()));
+        tasks.spawn_cleanup(self.clone().supervise(state.clone()));
         Ok(state)
     }
 
     /// Runs for the lifetime of the session. Ends the session when it was idle for a TTL, when the client closes, or
     /// when it is lost.
-    async fn look_after(self, state: Arc<State>) {
+    async fn supervise(self, state: Arc<State>) {
         let Inner { tasks, leases, watches, .. } = &*self.0;
         let (why, lost) = tokio::select! {
             biased;
@@ -161,14 +167,14 @@ impl Sessions {
             tracing::warn!(lease = format_args!("{lease:x}"), why, users, "a session was lost");
         }
         locked(&self.0.current)
-            .retain(|_, slot| !matches!(slot.beginning.peek(), Some(Ok(current)) if Arc::ptr_eq(current, &state)));
+            .retain(|_, slot| !matches!(slot.pending.peek(), Some(Ok(current)) if Arc::ptr_eq(current, &state)));
         leases.end(&state.lease, why).await;
     }
 }
 
 /// Revokes the lease if starting the session fails or is cancelled.
 struct EndOnDrop<'a> {
-    leases: &'a Leases,
+    leases: &'a LeaseClient,
     lease: Option<Lease>,
 }
 

@@ -3,7 +3,7 @@ use gocore_etcd_tests::Server;
 use super::*;
 use crate::client::Client;
 use crate::client_config::ClientConfig;
-use crate::lease::Ttl;
+use crate::lease_client::Ttl;
 
 #[test]
 fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
@@ -33,7 +33,7 @@ async fn a_key_that_is_missing_in_an_old_answer_does_not_count_as_deleted() {
     let server = Server::plain().await;
     let client = Client::connect(ClientConfig::new([server.endpoint()])).await.expect("connect");
     let kv_client = client.kv_client();
-    let (tasks, leases, watches) = (client.tasks().clone(), client.renewed_leases().clone(), client.watches().clone());
+    let (tasks, leases, watches) = (client.tasks().clone(), client.lease_client().clone(), client.watches().clone());
     let sessions = Sessions::new(kv_client.clone(), tasks, leases, watches, client.keyspace().clone());
     let ttl = Ttl::new("test", Duration::ZERO, Duration::from_secs(10)).expect("valid");
     let session = sessions.join(ttl, "test", Deadline::NEVER).await.expect("a session");

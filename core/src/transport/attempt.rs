@@ -8,7 +8,7 @@ use super::health::HealthSignal;
 use super::http2::message_body::Outgoing;
 use super::http2::unsent_message::UnsentMessage;
 use super::token::TokenVersion;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::BootTime;
 
 #[derive(Default)]
@@ -77,7 +77,7 @@ impl Attempt {
         let target = self.target()?;
         let now = BootTime::now().as_nanos().max(1);
         let again = self.suspected.compare_exchange(0, now, Ordering::Relaxed, Ordering::Relaxed).is_err();
-        target.endpoint.report(if again { HealthSignal::Doubt } else { HealthSignal::Trouble });
+        target.endpoint.report(if again { HealthSignal::RequestDropped } else { HealthSignal::Failed });
         (!again).then_some(target.endpoint)
     }
 
@@ -90,7 +90,7 @@ impl Attempt {
 
     /// Whether the connection that the attempt waits on was replaced. Another attempt may then reach another member,
     /// even at the same endpoint.
-    pub(super) fn is_stranded(&self) -> bool {
+    pub(super) fn is_connection_replaced(&self) -> bool {
         self.target().is_some_and(|target| target.endpoint.replacements() != target.replacements)
     }
 

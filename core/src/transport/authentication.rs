@@ -61,7 +61,7 @@ impl Transport {
         let call = Call { op, key: &[], deadline, kind: CallKind::Repeatable, sent: None };
         let request = AuthenticateRequest { name: user.name, password: user.password.to_string() };
         match self.call_once(call, &request).await {
-            Ok(answer) => Ok(Granted::Token(answer.token)),
+            Ok(response) => Ok(Granted::Token(response.token)),
             Err(error) if error_class::is_not_enabled(&error.to_string()) => Ok(Granted::NotEnabled),
             Err(error) => {
                 self.monitor().failed(&error);

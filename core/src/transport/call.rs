@@ -24,7 +24,7 @@ const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
 /// After this many attempts that met a change of rights, there is a pause before the next one. Before, the request is
 /// sent again at once, as etcd's own client does.
 const IMMEDIATE_ATTEMPTS: u32 = 5;
-const CHANGED_RIGHTS_PAUSE: Duration = Duration::from_millis(5);
+const AUTH_CHANGE_PAUSE: Duration = Duration::from_millis(5);
 
 impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows.
@@ -36,29 +36,29 @@ impl Transport {
     ///
     /// # Cancel safety
     /// Dropping the future discards the answer. A write that was sent may still be applied.
-    pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Answer> {
+    pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
         let begun = BootTime::now();
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if somebody listens, because a future that is instrumented takes its space twice.
-        let answer = match span.is_disabled() {
-            true => self.answer(&call, request).await,
-            false => Box::pin(self.answer(&call, request)).instrument(span).await,
+        let response = match span.is_disabled() {
+            true => self.response(&call, request).await,
+            false => Box::pin(self.response(&call, request)).instrument(span).await,
         };
         let now = BootTime::now();
-        self.monitor().metrics().request(call.op, now.until(begun), &answer);
-        if !answer
+        self.monitor().metrics().request(call.op, now.until(begun), &response);
+        if !response
             .as_ref()
             .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))
         {
             self.monitor().activity().request_answered(now);
         }
-        if let Err(error) = &answer {
+        if let Err(error) = &response {
             self.monitor().failed(error);
         }
-        answer
+        response
     }
 
-    async fn answer<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Answer> {
+    async fn response<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Response> {
         let message = call.framed(request)?;
         call.read::<R>(self.run_with_token_renewal(call, request.method(), &message).await?)
     }
@@ -68,14 +68,14 @@ impl Transport {
         let mut renewals = 0;
         loop {
             let (seen, status) = match self.run(call, method, message, &mut policy).await {
-                Outcome::Answer(answer) => return answer,
+                Outcome::Response(response) => return response,
                 Outcome::StaleToken(seen, status) => (seen, status),
             };
             if !self.has_user() && error_class::is_old_revision(status.message()) && !call.deadline.has_passed() {
                 // A certificate identifies the user, so there is no token to renew.
                 renewals += 1;
                 if renewals > IMMEDIATE_ATTEMPTS {
-                    sleep(jittered(CHANGED_RIGHTS_PAUSE)).await;
+                    sleep(jittered(AUTH_CHANGE_PAUSE)).await;
                 }
                 continue;
             }

@@ -13,7 +13,7 @@ use super::http2::grpc::PREFIX;
 use crate::wire::{StatusRequest, TxnRequest};
 
 /// Both answers are a header and a few numbers.
-const MAX_ANSWER: usize = 64 << 10;
+const MAX_RESPONSE: usize = 64 << 10;
 
 /// The protobuf keys of field 1 as a message and as an integer. Each answer of etcd begins with its header, and that
 /// with the cluster id.
@@ -37,12 +37,12 @@ pub(super) struct Refused(String);
 /// [`Refused`], or the error of the connection. If the question is refused for good, the id is unknown.
 pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
     let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Again;
-    let answer = match connection.ask(None, &StatusRequest {}, MAX_ANSWER).await {
-        Err(status) if !is_temporary(&status) => connection.ask(None, &TxnRequest::default(), MAX_ANSWER).await,
-        answer => answer,
+    let response = match connection.ask(None, &StatusRequest {}, MAX_RESPONSE).await {
+        Err(status) if !is_temporary(&status) => connection.ask(None, &TxnRequest::default(), MAX_RESPONSE).await,
+        response => response,
     };
-    match answer {
-        Ok(answer) => Ok(of_answer(&answer)),
+    match response {
+        Ok(response) => Ok(of_response(&response)),
         Err(status) if status.source().is_some() => Err(status.into()),
         Err(status) if is_temporary(&status) => Err(Refused(status.message().to_owned()).into()),
         Err(_) => Ok(UNKNOWN_CLUSTER),
@@ -50,8 +50,8 @@ pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
 }
 
 /// The cluster id in an encoded answer.
-pub(super) fn of_answer(answer: &[u8]) -> u64 {
-    of_start(answer).unwrap_or(UNKNOWN_CLUSTER)
+pub(super) fn of_response(response: &[u8]) -> u64 {
+    of_start(response).unwrap_or(UNKNOWN_CLUSTER)
 }
 
 /// None if `start` ends before the id does.

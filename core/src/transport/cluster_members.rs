@@ -84,19 +84,19 @@ impl Transport {
         foreign: &mut HashSet<Address>,
     ) -> HashSet<Address> {
         let known = self.endpoints();
-        let mut answers = JoinSet::new();
+        let mut responses = JoinSet::new();
         for address in addresses.extract_if(|address| known.iter().all(|endpoint| endpoint.address() != address)) {
             let token = self.0.router.shared.tokens.current().header.clone();
             if let Ok(target) = self.0.connection_settings.target(&address) {
-                answers.spawn(async move {
+                responses.spawn(async move {
                     let id = deadline.limit(cluster_id_at(&address, &target, token)).await;
                     (address, id)
                 });
             }
         }
-        while let Some(answer) = answers.join_next().await {
+        while let Some(response) = responses.join_next().await {
             // Without an answer, the address is asked again at the next synchronization.
-            let Ok((address, Ok(Some(other)))) = answer else { continue };
+            let Ok((address, Ok(Some(other)))) = response else { continue };
             if other == cluster_id || other == 0 || cluster_id == 0 {
                 addresses.insert(address);
             } else if foreign.insert(address.clone()) {
@@ -125,9 +125,9 @@ impl Transport {
 
 /// The id of the cluster whose member answers first at an address of the host; None without an answer.
 async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
-    let question = MemberListRequest { linearizable: false };
-    let answer = ask_host(address, target, token.as_ref(), &question).await.ok()?;
-    PbMemberListResponse::decode(answer).ok().map(|list| cluster_id(&list))
+    let request = MemberListRequest { linearizable: false };
+    let response = ask_host(address, target, token.as_ref(), &request).await.ok()?;
+    PbMemberListResponse::decode(response).ok().map(|list| cluster_id(&list))
 }
 
 /// Asks at all addresses of a host, on new connections, and returns the first answer.
@@ -135,11 +135,11 @@ pub(super) async fn ask_host<R: Request>(
     address: &Address,
     target: &Target,
     token: Option<&HeaderValue>,
-    question: &R,
+    request: &R,
 ) -> Result<BytesMut, Status> {
     let ask = |socket| {
         let connection = Connection::new(&target.at(socket));
-        Box::pin(async move { connection.ask(token, question, R::METHOD.max_answer).await })
+        Box::pin(async move { connection.ask(token, request, R::METHOD.max_response).await })
     };
     let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;
     Ok(select_ok(sockets.into_iter().map(ask)).await?.0)

@@ -64,14 +64,14 @@ impl Voter {
 pub(super) struct ClusterVote {
     voters: BTreeMap<u32, Voter>,
     chosen: Option<u64>,
-    first_answer: Option<BootTime>,
+    first_response: Option<BootTime>,
     start_wait: Duration,
 }
 
 impl ClusterVote {
     pub(super) fn new(dial_timeout: Duration) -> Self {
         let start_wait = MAX_START_WAIT.min(dial_timeout / 2);
-        Self { voters: BTreeMap::new(), chosen: None, first_answer: None, start_wait }
+        Self { voters: BTreeMap::new(), chosen: None, first_response: None, start_wait }
     }
 
     /// Our cluster. None until the first decision.
@@ -103,7 +103,7 @@ impl ClusterVote {
         let earlier = voter.reported.filter(|_| voter.id == Some(id));
         let (first, reports) = earlier.map_or((now, 1), |(first, _)| (first, voter.reports.saturating_add(1)));
         *voter = Voter { id: Some(id), reported: Some((first, now)), reports, failed: None, ..*voter };
-        self.first_answer.get_or_insert(now);
+        self.first_response.get_or_insert(now);
     }
 
     /// Records an answer on a connection that was found to reach our cluster.
@@ -134,11 +134,11 @@ impl ClusterVote {
     }
 
     fn choose(&mut self, now: BootTime) -> Outcome {
-        let Some(first_answer) = self.first_answer else { return Outcome::Wait(now.plus(self.start_wait)) };
+        let Some(first_response) = self.first_response else { return Outcome::Wait(now.plus(self.start_wait)) };
         let mut votes = self.tally(Voter::vote);
         // An address that failed long ago may have come up together with the one that has answered.
-        let has_just_failed = |voter: &Voter| voter.failed.is_some_and(|at| at.plus(self.start_wait) >= first_answer);
-        let end = first_answer.plus(self.start_wait);
+        let has_just_failed = |voter: &Voter| voter.failed.is_some_and(|at| at.plus(self.start_wait) >= first_response);
+        let end = first_response.plus(self.start_wait);
         let is_awaited = |voter: &&Voter| now < end && voter.reported.is_none() && !has_just_failed(voter);
         let awaited = self.voters.values().filter(is_awaited).count();
         let id = match majority(&votes, votes.len() + awaited) {
@@ -165,9 +165,10 @@ impl ClusterVote {
     }
 
     /// What the voters say, once for each socket address.
-    fn tally<T: Ord>(&self, says: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
-        let said = self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), says(voter)?)));
-        said.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
+    fn tally<T: Ord>(&self, vote_of: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
+        let message =
+            self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), vote_of(voter)?)));
+        message.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
     }
 }
 

@@ -21,9 +21,9 @@ use super::token::Tokens;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
-use crate::range::Range;
 use crate::tasks::Tasks;
 use crate::time::{Backoff, Deadline};
+use crate::wire::RangeRequest;
 
 const OP: &str = "client.connect";
 
@@ -143,7 +143,7 @@ impl Transport {
     async fn read_probe_key(&self, deadline: Deadline) -> Result<()> {
         let key = &self.0.router.shared.probe_key;
         let call = Call { op: OP, key, deadline, kind: CallKind::Read, sent: None };
-        match self.call(call, &Range::key(key.as_slice()).to_get()).await {
+        match self.call(call, &RangeRequest { key: key.clone(), ..RangeRequest::default() }).await {
             // `PermissionDenied` also proves that the server knows the user, who may have rights to other keys.
             Err(error) if error.kind() != ErrorKind::PermissionDenied => Err(error),
             _ => Ok(()),

@@ -21,7 +21,7 @@ use super::shared_state::SharedState;
 use super::traffic_class::TrafficClass;
 use crate::client_config::Address;
 use crate::monitoring::EndpointStatus;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::{self, BootTime, MAX_TIMER_DELAY};
 
 /// Identifies an endpoint for the lifetime of the client. Numbers are not reused.
@@ -188,7 +188,7 @@ impl Endpoint {
             // The probe then uses a new connection, which asks for the cluster id.
             self.replace_connection(TrafficClass::Unary);
             self.replace_connection(class);
-            self.report(HealthSignal::Trouble);
+            self.report(HealthSignal::Failed);
             tonic::Status::unavailable(format!("{self}: {wrong}"))
         })
     }
@@ -221,13 +221,13 @@ impl Endpoint {
             }
             // The connections may still reach the cluster that was replaced.
             self.disconnect();
-            self.report(HealthSignal::Trouble);
+            self.report(HealthSignal::Failed);
             self.report(HealthSignal::Answered);
         }
     }
 
     async fn probe_when_due(&self) {
-        let first_answer = &self.shared.cluster.first_answer;
+        let first_response = &self.shared.cluster.first_response;
         loop {
             let due = locked(&self.health).due();
             match due {
@@ -236,7 +236,7 @@ impl Endpoint {
                     () = time::sleep_until(at) => {}
                     () = self.wake.notified() => {}
                     // The members may have started together, and all should take part in choosing the cluster.
-                    () = first_answer.cancelled(), if !first_answer.is_cancelled() => self.probe().await,
+                    () = first_response.cancelled(), if !first_response.is_cancelled() => self.probe().await,
                 },
                 Some(_) => self.probe().await,
             }

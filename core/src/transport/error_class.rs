@@ -147,17 +147,17 @@ pub(super) fn is_not_enabled(text: &str) -> bool {
 }
 
 /// Whether the member cannot serve because of the state of its cluster, so that another member may be able to.
-pub(super) fn is_leader_trouble(text: &str) -> bool {
+pub(super) fn is_leader_error(text: &str) -> bool {
     text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == NOT_NOW)
 }
 
 /// The limit that the request has exceeded, if it was refused because of its size.
 pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
-    let says = |words| status.message().contains(words);
-    if says(TOO_LARGE_FOR_PROXY) {
+    let vote_of = |words| status.message().contains(words);
+    if vote_of(TOO_LARGE_FOR_PROXY) {
         Some("nginx takes 1 MiB unless its client_max_body_size says otherwise")
     } else {
-        (says("etcdserver: request is too large") || says("received message larger than max"))
+        (vote_of("etcdserver: request is too large") || vote_of("received message larger than max"))
             .then_some("etcd takes 1.5 MiB unless its --max-request-bytes says otherwise")
     }
 }
@@ -184,7 +184,7 @@ fn is_code_of_proxy(code: Code, text: &str) -> bool {
 
 /// Whether the message can only come from an etcd that serves requests.
 pub(super) fn is_etcd(text: &str) -> bool {
-    text.contains("etcdserver: ") && !is_leader_trouble(text)
+    text.contains("etcdserver: ") && !is_leader_error(text)
 }
 
 /// Classifies an answer of the server.

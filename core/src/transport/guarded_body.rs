@@ -89,7 +89,7 @@ where
             this.over = true;
             // The stream failed. The other connections to this endpoint may be dead too.
             if matches!(frame, Some(Err(_))) {
-                this.endpoint.report(HealthSignal::Trouble);
+                this.endpoint.report(HealthSignal::Failed);
             }
         }
         Poll::Ready(frame)

@@ -64,7 +64,7 @@ impl Transport {
     }
 
     /// Whether nothing answers at any endpoint.
-    pub(crate) fn is_away(&self) -> bool {
+    pub(crate) fn is_unreachable(&self) -> bool {
         self.endpoints().iter().all(|endpoint| endpoint.state() == HealthState::Down)
     }
 

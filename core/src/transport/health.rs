@@ -45,9 +45,9 @@ pub(super) enum HealthSignal {
     /// An answer arrived. This only matters if the endpoint is down.
     Answered,
     /// A request was cancelled before its answer arrived. This triggers a probe, but the endpoint stays in use.
-    Doubt,
+    RequestDropped,
     /// There was no answer for a long time, or the member has no leader, or the connection broke.
-    Trouble,
+    Failed,
     /// The connection could not be established.
     Unreachable,
 }
@@ -88,7 +88,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// Cancelled requests cause at most one probe in this interval.
-const DOUBT_INTERVAL: Duration = Duration::from_millis(200);
+const DROP_PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The first probe must finish quickly. Later ones allow for a slow network.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -102,7 +102,7 @@ pub(super) struct Health {
     due: Option<BootTime>,
     failures: u32,
     no_quorum_since: Option<BootTime>,
-    last_doubt: BootTime,
+    last_drop_probe: BootTime,
 }
 
 impl Health {
@@ -113,7 +113,7 @@ impl Health {
             due: Some(BootTime::ZERO),
             failures: 0,
             no_quorum_since: None,
-            last_doubt: BootTime::ZERO,
+            last_drop_probe: BootTime::ZERO,
         }
     }
 
@@ -135,18 +135,18 @@ impl Health {
         match (signal, self.state) {
             (HealthSignal::Answered, HealthState::Down) => self.due = Some(now),
             (HealthSignal::Answered, _) => {}
-            (HealthSignal::Doubt, HealthState::Healthy) if self.due.is_none() => {
-                if self.last_doubt.plus(DOUBT_INTERVAL) <= now {
-                    self.last_doubt = now;
+            (HealthSignal::RequestDropped, HealthState::Healthy) if self.due.is_none() => {
+                if self.last_drop_probe.plus(DROP_PROBE_INTERVAL) <= now {
+                    self.last_drop_probe = now;
                     self.due = Some(now);
                 }
             }
-            (HealthSignal::Doubt, _) => {}
-            (HealthSignal::Trouble, HealthState::Healthy) => {
+            (HealthSignal::RequestDropped, _) => {}
+            (HealthSignal::Failed, HealthState::Healthy) => {
                 self.state = HealthState::Suspect;
                 self.due = Some(now);
             }
-            (HealthSignal::Trouble, _) => {}
+            (HealthSignal::Failed, _) => {}
             (HealthSignal::Unreachable, HealthState::Down) => {}
             (HealthSignal::Unreachable, _) => {
                 self.state = HealthState::Down;

@@ -29,10 +29,10 @@ impl Transport {
             let Some(first) = fastrand::choice(&healthy) else {
                 continue;
             };
-            first.report(HealthSignal::Doubt);
+            first.report(HealthSignal::RequestDropped);
             tokio::time::sleep(OTHERS_DELAY).await;
             if !first.was_alive_after(probed_at) {
-                healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::Doubt));
+                healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::RequestDropped));
             }
         }
     }

@@ -21,7 +21,7 @@ pub(super) struct InFlightAttempts<'a, F> {
 
 struct InFlightAttempt<F> {
     attempt: Arc<Attempt>,
-    answer: Pin<Box<F>>,
+    response: Pin<Box<F>>,
 }
 
 impl<F: Future> InFlightAttempts<'_, F> {
@@ -30,8 +30,8 @@ impl<F: Future> InFlightAttempts<'_, F> {
         let targets = self.attempts.iter().filter_map(|attempt| attempt.attempt.target());
         let avoid = targets.map(|target| target.endpoint.id()).collect();
         let attempt = Attempt::new(message, avoid, kind == CallKind::ReadAtStreamEndpoint);
-        let answer = Box::pin(send(Arc::clone(&attempt)));
-        self.attempts.push(InFlightAttempt { attempt, answer });
+        let response = Box::pin(send(Arc::clone(&attempt)));
+        self.attempts.push(InFlightAttempt { attempt, response });
     }
 
     /// Waits for the first attempt to finish; forever if there is none.
@@ -42,7 +42,7 @@ impl<F: Future> InFlightAttempts<'_, F> {
         poll_fn(|cx| {
             for index in 0..self.attempts.len() {
                 let Some(attempt) = self.attempts.get_mut(index) else { break };
-                if let Poll::Ready(output) = attempt.answer.as_mut().poll(cx) {
+                if let Poll::Ready(output) = attempt.response.as_mut().poll(cx) {
                     return Poll::Ready((self.attempts.swap_remove(index).attempt, output));
                 }
             }
@@ -68,7 +68,9 @@ impl<'a, F> InFlightAttempts<'a, F> {
 
     /// Whether the endpoints have not answered probes either, or only on other connections.
     pub(super) fn are_unresponsive(&self) -> bool {
-        self.attempts.iter().all(|attempt| attempt.attempt.is_unresponsive() || attempt.attempt.is_stranded())
+        self.attempts
+            .iter()
+            .all(|attempt| attempt.attempt.is_unresponsive() || attempt.attempt.is_connection_replaced())
     }
 
     /// Call this when no answer came for a while. Requests health probes. If the request is a write that was not sent
@@ -80,7 +82,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
         }
         if kind.is_read()
             && self.attempts.len() >= MAX_ATTEMPTS as usize
-            && let Some(index) = self.attempts.iter().rposition(|attempt| attempt.attempt.is_stranded())
+            && let Some(index) = self.attempts.iter().rposition(|attempt| attempt.attempt.is_connection_replaced())
         {
             // The newest, because the oldest is answered first if etcd is only slow.
             self.attempts.remove(index);

@@ -34,16 +34,16 @@ const WAITING_REQUESTS: usize = 1024;
 
 /// The remaining TTL of a lease, in seconds. Zero means that the lease no longer exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct KeepAliveAnswer {
+pub(crate) struct KeepAliveResponse {
     pub(crate) id: i64,
     pub(crate) ttl: i64,
 }
 
-type Answers = Streaming<LeaseKeepAliveResponse>;
+type Responses = Streaming<LeaseKeepAliveResponse>;
 
 enum State {
-    Opening(Pin<Box<dyn Future<Output = Result<Response<Answers>, Status>> + Send>>),
-    Open(Box<Answers>),
+    Opening(Pin<Box<dyn Future<Output = Result<Response<Responses>, Status>> + Send>>),
+    Open(Box<Responses>),
     Over,
 }
 
@@ -99,15 +99,15 @@ impl KeepAlive {
     ///
     /// # Cancel safety
     /// Safe: no answer is lost.
-    pub(crate) async fn message(&mut self) -> Result<Option<KeepAliveAnswer>> {
+    pub(crate) async fn message(&mut self) -> Result<Option<KeepAliveResponse>> {
         self.open().await?;
-        let State::Open(answers) = &mut self.state else { return Ok(None) };
-        match answers.message().await {
+        let State::Open(responses) = &mut self.state else { return Ok(None) };
+        match responses.message().await {
             Ok(Some(LeaseKeepAliveResponse { id, ttl })) => {
                 if let Some(endpoint) = self.endpoint() {
                     self.router.picker.affinity.renewal_answered(endpoint);
                 }
-                Ok(Some(KeepAliveAnswer { id, ttl }))
+                Ok(Some(KeepAliveResponse { id, ttl }))
             }
             Ok(None) => {
                 self.state = State::Over;
@@ -158,7 +158,7 @@ impl Drop for KeepAlive {
     }
 }
 
-async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Response<Answers>, Status> {
+async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Response<Responses>, Status> {
     let mut grpc = Grpc::new(tower::service_fn(move |request| {
         let carried = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.

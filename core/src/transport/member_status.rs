@@ -37,12 +37,12 @@ impl Transport {
         for (address, socket) in places.chain(others.map(|address| (address, None))).take(MAX_ADDRESSES) {
             asking.push(async move { (address, self.status_at(address, socket).await) });
         }
-        let (mut answers, mut failures) = (HashMap::new(), HashMap::new());
-        while members.iter().any(|(id, _)| !answers.contains_key(id)) {
-            let Ok(Some((address, answer))) = deadline.limit(asking.next()).await else { break };
-            let why = match answer {
+        let (mut responses, mut failures) = (HashMap::new(), HashMap::new());
+        while members.iter().any(|(id, _)| !responses.contains_key(id)) {
+            let Ok(Some((address, response))) = deadline.limit(asking.next()).await else { break };
+            let why = match response {
                 Ok(status) => {
-                    answers.insert(status.header.as_ref().map_or(0, |header| header.member_id), status);
+                    responses.insert(status.header.as_ref().map_or(0, |header| header.member_id), status);
                     "another member answers there".to_owned()
                 }
                 Err(why) => why,
@@ -58,18 +58,18 @@ impl Transport {
                 causes.join("; ")
             }
         };
-        let answer = |(id, addresses): (u64, &Vec<Address>)| answers.remove(&id).ok_or_else(|| why_none(addresses));
-        members.iter().map(|(id, _)| *id).zip(&advertised).map(answer).collect()
+        let response = |(id, addresses): (u64, &Vec<Address>)| responses.remove(&id).ok_or_else(|| why_none(addresses));
+        members.iter().map(|(id, _)| *id).zip(&advertised).map(response).collect()
     }
 
     /// `socket`: that of an endpoint, which stands for one of the addresses of its host.
     async fn status_at(&self, address: &Address, socket: Option<SocketAddr>) -> Result<PbStatusResponse, String> {
         let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
-        let (token, question) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
-        let answer = match socket.map(|socket| Connection::new(&target.at(socket))) {
-            Some(connection) => connection.ask(token.as_ref(), question, StatusRequest::METHOD.max_answer).await,
-            None => ask_host(address, &target, token.as_ref(), question).await,
+        let (token, request) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
+        let response = match socket.map(|socket| Connection::new(&target.at(socket))) {
+            Some(connection) => connection.ask(token.as_ref(), request, StatusRequest::METHOD.max_response).await,
+            None => ask_host(address, &target, token.as_ref(), request).await,
         };
-        PbStatusResponse::decode(answer.map_err(|status| root_message(&status))?).map_err(|error| error.to_string())
+        PbStatusResponse::decode(response.map_err(|status| root_message(&status))?).map_err(|error| error.to_string())
     }
 }

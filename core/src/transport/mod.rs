@@ -61,7 +61,7 @@ mod traffic_class;
 mod watch_stream;
 
 pub(crate) use self::handle::Transport;
-pub(crate) use self::keep_alive_stream::{KeepAlive, KeepAliveAnswer};
+pub(crate) use self::keep_alive_stream::{KeepAlive, KeepAliveResponse};
 pub(crate) use self::retry::Call;
 pub(crate) use self::retry_policy::CallKind;
 pub use self::server_version::known_server_problem;

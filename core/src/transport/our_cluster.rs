@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::{BootTime, sleep_until};
 
 /// Why a connection or an answer is refused. Ids are hexadecimal, as in etcd's log.
@@ -47,7 +47,7 @@ pub(super) struct OurCluster {
     /// Wakes the connections that wait for the first decision.
     reported: Notify,
     /// Cancelled when the first address has answered.
-    pub(super) first_answer: CancellationToken,
+    pub(super) first_response: CancellationToken,
 }
 
 struct State {
@@ -63,7 +63,7 @@ impl OurCluster {
             id: AtomicU64::new(UNKNOWN_CLUSTER),
             state: Mutex::new(State { vote: ClusterVote::new(dial_timeout), epoch, previous_epoch }),
             reported: Notify::new(),
-            first_answer: CancellationToken::new(),
+            first_response: CancellationToken::new(),
         }
     }
 
@@ -102,7 +102,7 @@ impl OurCluster {
     /// Safe: the next call completes a change of the cluster.
     pub(super) async fn admit(&self, address: u32, found: u64) -> Result<(), WrongCluster> {
         self.record(|vote| vote.answered(address, found, BootTime::now()));
-        self.first_answer.cancel();
+        self.first_response.cancel();
         loop {
             let reported = self.reported.notified();
             let (outcome, previous_epoch) = self.count();

@@ -32,7 +32,7 @@ use crate::wire::RangeRequest;
 const TRIES: u32 = 3;
 
 /// The answer holds a single key without its value.
-const MAX_ANSWER: usize = 64 << 10;
+const MAX_RESPONSE: usize = 64 << 10;
 
 pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
@@ -146,9 +146,7 @@ impl<'a> Probe<'a> {
             let Some(source) = status.source() else {
                 return match message {
                     _ if error_class::is_etcd(message) => ProbeResult::alive(),
-                    _ if error_class::is_leader_trouble(message) => {
-                        ProbeResult::misdirected(Verdict::NoQuorum, message)
-                    }
+                    _ if error_class::is_leader_error(message) => ProbeResult::misdirected(Verdict::NoQuorum, message),
                     _ => ProbeResult::misdirected(Verdict::Unreachable, format!("no etcd answers there: {message}")),
                 };
             };
@@ -169,7 +167,10 @@ impl<'a> Probe<'a> {
 
     /// Returns the cluster id of the answer.
     async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
-        let question = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
-        connection.ask(self.token.as_ref(), &question, MAX_ANSWER).await.map(|answer| cluster_id::of_answer(&answer))
+        let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
+        connection
+            .ask(self.token.as_ref(), &request, MAX_RESPONSE)
+            .await
+            .map(|response| cluster_id::of_response(&response))
     }
 }

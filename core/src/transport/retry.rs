@@ -52,8 +52,8 @@ impl Call<'_> {
     }
 
     /// Decodes the answer.
-    pub(super) fn read<R: Request>(&self, answer: BytesMut) -> Result<R::Answer> {
-        R::Answer::decode(answer).map_err(|error| {
+    pub(super) fn read<R: Request>(&self, response: BytesMut) -> Result<R::Response> {
+        R::Response::decode(response).map_err(|error| {
             // The request was carried out even though its answer cannot be decoded.
             self.error(ErrorKind::Malformed).with_source(error).with_maybe_applied(!self.kind.is_read())
         })
@@ -65,7 +65,7 @@ impl Call<'_> {
 }
 
 pub(super) enum Outcome {
-    Answer(Result<BytesMut>),
+    Response(Result<BytesMut>),
     /// The server refused the request because of this token.
     StaleToken(TokenVersion, Status),
 }
@@ -78,11 +78,11 @@ impl Transport {
     ///
     /// # Cancel safety
     /// As for [`call`](Self::call).
-    pub(super) async fn call_once<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Answer> {
+    pub(super) async fn call_once<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
         let message = call.framed(request)?;
         let mut policy = RetryPolicy::new(call.kind);
         match self.run(&call, R::METHOD, &message, &mut policy).await {
-            Outcome::Answer(answer) => call.read::<R>(answer?),
+            Outcome::Response(response) => call.read::<R>(response?),
             Outcome::StaleToken(_, status) => Err(call.server_error(&status, policy.maybe_applied(0))),
         }
     }
@@ -102,7 +102,7 @@ impl Transport {
             if next == RetryDecision::Start {
                 if call.deadline.has_passed() {
                     // Do not send after the deadline: the answer could still arrive before the timer fires.
-                    return Outcome::Answer(Err(expired(call, policy, &attempts, last)));
+                    return Outcome::Response(Err(expired(call, policy, &attempts, last)));
                 }
                 let message = Outgoing::Message(message.clone());
                 if !attempts.is_empty() || last.is_some() {
@@ -117,7 +117,7 @@ impl Transport {
                 biased;
                 (attempt, result) = attempts.next_finished() => {
                     let status = match result {
-                        Ok(answer) => return Outcome::Answer(Ok(answer)),
+                        Ok(response) => return Outcome::Response(Ok(response)),
                         Err(status) => status,
                     };
                     next = policy.failed(error_class::class(&status));
@@ -132,7 +132,7 @@ impl Transport {
                     match next {
                         RetryDecision::Stop => {
                             let error = call.server_error(&status, policy.maybe_applied(0));
-                            return Outcome::Answer(Err(with_size(error, &status, message.len())));
+                            return Outcome::Response(Err(with_size(error, &status, message.len())));
                         }
                         RetryDecision::NewToken => {
                             let seen = attempt.target().map_or(self.token_version(), |target| target.token);
@@ -146,7 +146,7 @@ impl Transport {
                 }
                 () = sleep(wait) => {
                     if call.deadline.has_passed() {
-                        return Outcome::Answer(Err(expired(call, policy, &attempts, last)));
+                        return Outcome::Response(Err(expired(call, policy, &attempts, last)));
                     }
                     if let RetryDecision::Pause(_) = next {
                         next = RetryDecision::Start;

@@ -74,9 +74,9 @@ pub(super) fn route(
     async move {
         let routed = RoutedRequest::new(&router, head, &attempt, true);
         let class = routed.class;
-        let (answer, connections, endpoint) = routed.run().await.map_err(failure::unavailable)?;
+        let (response, connections, endpoint) = routed.run().await.map_err(failure::unavailable)?;
         let abandoned = connections.abandoned.clone().cancelled_owned();
-        grpc::check_http_status(answer.status()).inspect_err(|status| report_error(status, &endpoint, class))?;
+        grpc::check_http_status(response.status()).inspect_err(|status| report_error(status, &endpoint, class))?;
         let of = Arc::clone(&endpoint);
         // Over plaintext, etcd sends an error in the headers. Over TLS, Go's HTTP server handles the connection and
         // always sends the headers first, so the error is in the trailers.
@@ -86,8 +86,8 @@ pub(super) fn route(
                 on_status(status.message());
             }
         };
-        observe(answer.headers());
-        Ok(answer.map(|inner| Body::new(GuardedBody::new(inner, abandoned, endpoint, class, observe))))
+        observe(response.headers());
+        Ok(response.map(|inner| Body::new(GuardedBody::new(inner, abandoned, endpoint, class, observe))))
     }
 }
 
@@ -95,12 +95,12 @@ pub(super) fn route(
 /// and silence.
 pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Attempt>) -> Result<BytesMut, Status> {
     let routed = RoutedRequest::new(router, grpc::head(method.path).into_parts().0, &attempt, false);
-    let (answer, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;
+    let (response, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;
     attempt.mark_progress();
-    let answer = grpc::unframed(answer, method.max_answer, || attempt.mark_progress()).await;
-    let answer = answer.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
-    endpoint.check_cluster(cluster_id::of_answer(&answer), TrafficClass::Unary)?;
-    Ok(answer)
+    let response = grpc::unframed(response, method.max_response, || attempt.mark_progress()).await;
+    let response = response.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
+    endpoint.check_cluster(cluster_id::of_response(&response), TrafficClass::Unary)?;
+    Ok(response)
 }
 
 /// One request, which is tried at one endpoint after another until one takes it.
@@ -150,16 +150,16 @@ impl<'a> RoutedRequest<'a> {
                 replacements,
             });
             let error = match self.send_to(&endpoint, &connections, token.header.as_ref()).await {
-                Ok(answer) => {
+                Ok(response) => {
                     if endpoint.state() == HealthState::Down {
                         endpoint.report(HealthSignal::Answered);
                     }
-                    return Ok((answer, connections, endpoint));
+                    return Ok((response, connections, endpoint));
                 }
                 Err(error) => error,
             };
             let unreachable = failure::is_connect(&*error);
-            endpoint.report(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Trouble });
+            endpoint.report(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Failed });
             if !self.attempt.unsent.is_here() {
                 return Err(error);
             }
@@ -194,7 +194,7 @@ impl<'a> RoutedRequest<'a> {
         connections: &ConnectionSet,
         token: Option<&HeaderValue>,
     ) -> Result<Response<Incoming>, BoxError> {
-        let doubt_on_drop = DoubtOnDrop(Some(endpoint), self.class);
+        let doubt_on_drop = ProbeOnDrop(Some(endpoint), self.class);
         if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
             // Otherwise there would be nothing to compare the stream's first answer with.
             let unary = connections.connection(TrafficClass::Unary);
@@ -223,8 +223,8 @@ fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
     if class.is_stream() {
         endpoint.replace_connection(class);
     }
-    if error_class::is_leader_trouble(status.message()) || error_class::is_proxy_error(status) {
-        endpoint.report(HealthSignal::Trouble);
+    if error_class::is_leader_error(status.message()) || error_class::is_proxy_error(status) {
+        endpoint.report(HealthSignal::Failed);
     }
 }
 
@@ -238,7 +238,7 @@ async fn wait_guarded<T>(
         biased;
         outcome = &mut sent => return outcome,
         () = connections.abandoned.cancelled() => return Err(Box::new(abandoned(endpoint))),
-        () = tokio::time::sleep(SILENCE_TIMEOUT) => endpoint.report(HealthSignal::Trouble),
+        () = tokio::time::sleep(SILENCE_TIMEOUT) => endpoint.report(HealthSignal::Failed),
     }
     tokio::select! {
         biased;
@@ -249,18 +249,18 @@ async fn wait_guarded<T>(
 
 /// Triggers a probe when a request is dropped before its answer arrived. Without this, callers whose timeout is shorter
 /// than [`SILENCE_TIMEOUT`] would never detect a frozen member.
-struct DoubtOnDrop<'a>(Option<&'a Endpoint>, TrafficClass);
+struct ProbeOnDrop<'a>(Option<&'a Endpoint>, TrafficClass);
 
-impl DoubtOnDrop<'_> {
+impl ProbeOnDrop<'_> {
     fn disarm(mut self) {
         self.0 = None;
     }
 }
 
-impl Drop for DoubtOnDrop<'_> {
+impl Drop for ProbeOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(endpoint) = self.0 {
-            endpoint.report(HealthSignal::Doubt);
+            endpoint.report(HealthSignal::RequestDropped);
             // etcd answers a new watch at once. The probe does not find out whether this connection is stuck.
             if self.1 == TrafficClass::Watch {
                 endpoint.replace_connection(TrafficClass::Watch);

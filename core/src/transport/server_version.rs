@@ -12,9 +12,9 @@ impl Transport {
     pub(super) async fn warn_of_version(self, deadline: Deadline) {
         let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
         if let Ok(status) = self.call(call, &StatusRequest {}).await
-            && let Some(trouble) = known_server_problem(&status.version)
+            && let Some(problem) = known_server_problem(&status.version)
         {
-            tracing::warn!(version = status.version, "this etcd {trouble}; please update it");
+            tracing::warn!(version = status.version, "this etcd {problem}; please update it");
         }
     }
 }
@@ -24,7 +24,7 @@ impl Transport {
 ///
 /// The text continues a sentence that begins with "this etcd". A client logs the same as a warning when it connects.
 pub fn known_server_problem(version: &str) -> Option<&'static str> {
-    Version::parse(version).and_then(Version::trouble)
+    Version::parse(version).and_then(Version::problem)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +40,7 @@ impl Version {
         Some(Self(numbers.next()??, numbers.next()??, numbers.next()??))
     }
 
-    fn trouble(self) -> Option<&'static str> {
+    fn problem(self) -> Option<&'static str> {
         match self {
             Self(3, 5, 0..=2) => Some("can corrupt its data (fixed in 3.5.3)"),
             Self(3, 4, 21) | Self(3, 5, 5) => Some("can lose data consistency (3.4.21 and 3.5.5 were withdrawn)"),

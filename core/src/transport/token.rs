@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 
@@ -75,10 +75,11 @@ impl Refusal {
 
 impl Tokens {
     pub(super) fn new(credentials: Option<Credentials>) -> Arc<Self> {
-        let anchored = |Credentials { name, password }| Credentials { name, password: password.anchored() };
+        let with_absolute_paths =
+            |Credentials { name, password }| Credentials { name, password: password.with_absolute_paths() };
         Arc::new(Self {
             current: ArcSwap::from_pointee(Token { version: TokenVersion(0), header: None }),
-            credentials: credentials.map(anchored).map(std::sync::Mutex::new),
+            credentials: credentials.map(with_absolute_paths).map(std::sync::Mutex::new),
             accepted: std::sync::Mutex::default(),
             refusal: Arc::default(),
         })

@@ -37,16 +37,16 @@ const OP: &str = "watch";
 /// How many requests are queued until the connection takes them. When the queue is full, senders wait.
 const WAITING_REQUESTS: usize = 100;
 
-/// One stream. It ends when `answers` is dropped.
+/// One stream. It ends when `responses` is dropped.
 pub(crate) struct WatchStream {
     pub(crate) requests: mpsc::Sender<WatchRequest>,
-    pub(crate) answers: WatchAnswers,
+    pub(crate) responses: WatchResponses,
     /// The endpoint that the stream is at.
     pub(crate) placement: StreamPlacement,
 }
 
 /// The answers of a watch stream.
-pub(crate) struct WatchAnswers {
+pub(crate) struct WatchResponses {
     messages: Streaming<WatchResponse>,
     attempt: Arc<Attempt>,
 }
@@ -71,12 +71,12 @@ impl Transport {
         let router = self.router();
         let opened = open(Arc::clone(&router), Arc::clone(&attempt), body).await;
         let messages = opened.map_err(|status| error_class::into_error(OP, &[], &status))?.into_inner();
-        let answers = WatchAnswers { messages, attempt: Arc::clone(&attempt) };
-        Ok(WatchStream { requests, answers, placement: StreamPlacement { router, attempt } })
+        let responses = WatchResponses { messages, attempt: Arc::clone(&attempt) };
+        Ok(WatchStream { requests, responses, placement: StreamPlacement { router, attempt } })
     }
 }
 
-impl WatchAnswers {
+impl WatchResponses {
     /// The next answer; None when the server has ended the stream.
     ///
     /// # Errors
@@ -124,7 +124,7 @@ impl StreamPlacement {
     /// Requests a probe of the endpoint, which stays in use meanwhile.
     pub(crate) fn probe(&self) {
         if let Some(target) = self.attempt.target() {
-            target.endpoint.report(HealthSignal::Doubt);
+            target.endpoint.report(HealthSignal::RequestDropped);
         }
     }
 
@@ -147,7 +147,7 @@ impl StreamPlacement {
     ///
     /// # Cancel safety
     /// Safe: the next call starts the pause again.
-    pub(crate) async fn is_over(&self, times: u32) {
+    pub(crate) async fn wait_until_misplaced(&self, times: u32) {
         match self.endpoint() {
             Some(endpoint) => self.router.picker.affinity.wait_until_elsewhere(endpoint, times).await,
             None => std::future::pending().await,

@@ -11,7 +11,7 @@ use std::task::{Poll, Waker};
 use super::target::Target;
 use super::{Cause, Change};
 
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::BootTime;
 
 /// With more changes than this, only the newest change of each key is kept.
@@ -34,7 +34,7 @@ pub(super) enum Taken {
     /// A snapshot must be read once. The events after it follow.
     Gap,
     /// Events are missing. Read a snapshot and start a new watch.
-    Overtaken(Cause),
+    Invalidated(Cause),
 }
 
 #[derive(Debug)]
@@ -53,10 +53,10 @@ struct Queue {
     /// Whether the consumer has been too slow and has not caught up since.
     is_behind: bool,
     gap: bool,
-    overtaken: Option<Cause>,
+    invalidated: Option<Cause>,
     /// The connection state that the consumer has yet to receive, and the one that it received last.
     connected: Option<bool>,
-    told: Option<bool>,
+    reported: Option<bool>,
     /// The consumer, if it waits.
     consumer: Option<Waker>,
 }
@@ -64,7 +64,7 @@ struct Queue {
 impl Buffer {
     /// For a consumer that received the state `connected` last.
     pub(super) fn new(connected: Option<bool>, target: Arc<Target>) -> Self {
-        let queue = Mutex::new(Queue { told: connected, ..Queue::default() });
+        let queue = Mutex::new(Queue { reported: connected, ..Queue::default() });
         Self { target, queue }
     }
 
@@ -79,35 +79,35 @@ impl Buffer {
         self.change(|queue| queue.gap = true);
     }
 
-    pub(super) fn overtaken(&self, why: Cause) {
-        self.change(|queue| queue.overtake(why));
+    pub(super) fn invalidated(&self, why: Cause) {
+        self.change(|queue| queue.invalidate(why));
     }
 
     /// Records that changes arrive, or since when they do not. After an overtake, that is up to the watch's next buffer.
     pub(super) fn set_disconnected_since(&self, since: Option<BootTime>) {
         let queue = self.queue();
         match since {
-            _ if queue.overtaken.is_some() => {}
+            _ if queue.invalidated.is_some() => {}
             Some(since) => self.target.staleness.disconnected(since),
             None => self.target.staleness.connected(),
         }
     }
 
     pub(super) fn connected(&self, connected: bool) {
-        self.change(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.told));
+        self.change(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.reported));
     }
 
     /// Whether the consumer will be told to read a snapshot.
     pub(super) fn needs_snapshot(&self) -> bool {
         let queue = self.queue();
-        queue.gap || queue.overtaken.is_some()
+        queue.gap || queue.invalidated.is_some()
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
-        let (before, was_overtaken) = (queue.changes.len(), queue.overtaken.is_some());
+        let (before, was_overtaken) = (queue.changes.len(), queue.invalidated.is_some());
         let changed = change(&mut queue);
-        if queue.overtaken.is_some() && !was_overtaken {
+        if queue.invalidated.is_some() && !was_overtaken {
             self.target.staleness.snapshot_needed();
         }
         self.target.metrics.waiting(before, queue.changes.len());
@@ -153,7 +153,7 @@ impl Drop for Buffer {
 
 impl Queue {
     fn push(&mut self, changes: Vec<Change>, most_changes: usize, most_bytes: usize) -> bool {
-        if self.overtaken.is_some() {
+        if self.invalidated.is_some() {
             return false;
         }
         self.bytes += changes.iter().map(Change::weight).sum::<usize>();
@@ -168,7 +168,7 @@ impl Queue {
         self.coalesce();
         // Still more than half full. Coalescing at every push would cost more than a snapshot.
         if self.changes.len() > most_changes / 2 || self.bytes > most_bytes / 2 {
-            self.overtake(Cause::SlowConsumer);
+            self.invalidate(Cause::SlowConsumer);
         }
         !std::mem::replace(&mut self.is_behind, true)
     }
@@ -184,20 +184,20 @@ impl Queue {
         self.bytes = self.changes.iter().map(Change::weight).sum();
     }
 
-    fn overtake(&mut self, why: Cause) {
+    fn invalidate(&mut self, why: Cause) {
         self.changes = VecDeque::new();
         self.bytes = 0;
         // Later causes are consequences of the first.
-        self.overtaken.get_or_insert(why);
+        self.invalidated.get_or_insert(why);
     }
 
     fn take(&mut self) -> Option<Taken> {
         if let Some(connected) = self.connected.take() {
-            self.told = Some(connected);
+            self.reported = Some(connected);
             return Some(Taken::Connected(connected));
         }
-        if let Some(why) = self.overtaken {
-            return Some(Taken::Overtaken(why));
+        if let Some(why) = self.invalidated {
+            return Some(Taken::Invalidated(why));
         }
         if std::mem::take(&mut self.gap) {
             return Some(Taken::Gap);

@@ -13,9 +13,8 @@ use super::subscription::Subscription;
 use super::target::Target;
 use super::{Cause, Update, Watches, stream};
 use crate::error::{ErrorKind, Result, printable};
-use crate::key_value::Snapshot;
+use crate::kv_client::{Range, Snapshot};
 use crate::monitoring::{Kind, Listed};
-use crate::range::Range;
 use crate::tasks::Reading;
 use crate::time::{Backoff, BootTime};
 
@@ -38,7 +37,7 @@ pub(crate) struct Watch {
     /// Whether a snapshot must still be read although the events after it are already arriving.
     in_gap: bool,
     /// Why the next snapshot is needed. None for the first one.
-    owed: Option<Cause>,
+    resync_cause: Option<Cause>,
     /// Events up to this revision are contained in a snapshot that was returned.
     seen: i64,
     /// When the read of that snapshot was sent.
@@ -94,7 +93,7 @@ impl Watch {
             start,
             feed: None,
             in_gap: false,
-            owed: None,
+            resync_cause: None,
             seen: 0,
             requested_at: BootTime::ZERO,
             applies_later: false,
@@ -160,7 +159,7 @@ impl Watch {
             let Some(feed) = self.feed.as_ref().filter(|_| !self.in_gap) else {
                 // Boxed, because this is rare, and many watches only wait for changes.
                 let (snapshot, requested_at, feed) = Box::pin(self.snapshot()).await?;
-                if let Some(why) = self.owed.take() {
+                if let Some(why) = self.resync_cause.take() {
                     let (key, keys) = (printable(&self.target.key), snapshot.kvs.len());
                     tracing::info!(key, ?why, keys, "a watch missed changes; a new snapshot replaces them");
                 }
@@ -186,8 +185,8 @@ impl Watch {
                     return Ok(Update::Connected(connected));
                 }
                 Taken::Gap => self.in_gap = true,
-                Taken::Overtaken(why) => {
-                    self.owed = Some(why);
+                Taken::Invalidated(why) => {
+                    self.resync_cause = Some(why);
                     self.seen = 0;
                     self.feed = None;
                 }
@@ -216,7 +215,7 @@ impl Watch {
                 let (watches, target) = (self.watches.clone(), self.target.clone());
                 let connected = self.feed.is_none().then_some(self.connected);
                 // After an outage, many watches may need a snapshot at once.
-                let is_first = self.owed.is_none() && pause.is_zero();
+                let is_first = self.resync_cause.is_none() && pause.is_zero();
                 self.watches.0.tasks.read(async move {
                     if !pause.is_zero() {
                         tokio::time::sleep(pause).await;

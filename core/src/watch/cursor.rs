@@ -20,8 +20,8 @@ pub(super) struct Message {
 
 impl From<WatchResponse> for Message {
     /// Ignores events of an unknown type or without a key.
-    fn from(answer: WatchResponse) -> Self {
-        let WatchResponse { header, created, canceled, compact_revision, events, .. } = answer;
+    fn from(response: WatchResponse) -> Self {
+        let WatchResponse { header, created, canceled, compact_revision, events, .. } = response;
         let (cluster, term, revision) =
             header.map_or((0, 0, 0), |header| (header.cluster_id, header.raft_term, header.revision));
         let events = events.into_iter().filter_map(|event| {
@@ -45,7 +45,7 @@ pub(super) enum Step {
     /// Read a snapshot once, then continue.
     Gap,
     /// The next events are not available any more. Read a snapshot and start a new watch.
-    Overtaken(Cause),
+    Invalidated(Cause),
     /// The server ended this watch for another reason: resume it.
     Resume,
 }
@@ -121,10 +121,10 @@ impl Cursor {
 
     pub(super) fn step(&mut self, message: Message) -> Step {
         if message.canceled {
-            return if message.compact_revision > 0 { Step::Overtaken(Cause::Compacted) } else { Step::Resume };
+            return if message.compact_revision > 0 { Step::Invalidated(Cause::Compacted) } else { Step::Resume };
         }
         if self.cluster != 0 && message.cluster != 0 && self.cluster != message.cluster {
-            return Step::Overtaken(Cause::OtherCluster);
+            return Step::Invalidated(Cause::OtherCluster);
         }
         // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
         // backup. When a watch is created right after its start revision was read, its member may only lag behind
@@ -132,7 +132,7 @@ impl Cursor {
         let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_lie_ahead;
         let is_behind = lacks_what_was_seen || (1..self.term).contains(&message.term);
         if !self.may_lag && message.created && is_behind {
-            return Step::Overtaken(Cause::StoreBehind);
+            return Step::Invalidated(Cause::StoreBehind);
         }
         (self.has_begun, self.may_lag) = (true, false);
         self.may_lie_ahead &= message.revision.saturating_add(1) < self.next;

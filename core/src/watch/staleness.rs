@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::BootTime;
 
 /// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. A watch that

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use self::heartbeat::{Action, Heartbeat, PROBE_TIMEOUT, Question};
+use self::heartbeat::{Action, CheckKind, Heartbeat, PROBE_TIMEOUT};
 use self::requests::{Request, Requests};
 pub(super) use self::watch_ids::FIRST_ID;
 use self::watch_ids::WatchIds;
@@ -35,10 +35,10 @@ mod requests;
 mod watch_ids;
 
 /// How long the creation of a watch, or a new token, may take before the next attempt.
-const OPENING: Duration = Duration::from_secs(5);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long etcd may take for the read that shows whether it answers at all.
-const CHECK: Duration = Duration::from_secs(2);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The pause before a watch starts again after the server ended it, or refused it for lack of permission.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -140,7 +140,7 @@ impl Task {
                 watch.set_connected(false);
             }
             if error.kind() == ErrorKind::Unauthenticated
-                && let Err(error) = self.transport.refresh_token(token, Deadline::after(OPENING)).await
+                && let Err(error) = self.transport.refresh_token(token, Deadline::after(OPEN_TIMEOUT)).await
             {
                 match error.kind() {
                     ErrorKind::Unauthenticated => self.refuse_all(&error),
@@ -156,7 +156,7 @@ impl Task {
     /// Serves one stream. Returns Ok only when all handles were dropped.
     async fn serve(&mut self, heartbeat: &mut Heartbeat) -> Result<()> {
         let failed = |why| Error::new(ErrorKind::Unavailable, "watch").with_detail(why);
-        let limit = Deadline::after(OPENING);
+        let limit = Deadline::after(OPEN_TIMEOUT);
         let creations: VecDeque<i64> = self.watches.keys().copied().collect();
         let unanswered = creations.iter().map(|id| (limit, *id)).collect();
         let mut requests = Requests { creations, cancellations: VecDeque::new(), unanswered };
@@ -169,9 +169,9 @@ impl Task {
             self.check_unanswered(&mut requests, &mut ids).await?;
             return Err(failed("no answer to a new watch stream"));
         };
-        let WatchStream { requests: sender, mut answers, placement } = opened?;
+        let WatchStream { requests: sender, mut responses, placement } = opened?;
         self.misplaced = if placement.is_at_stream_endpoint() { 0 } else { self.misplaced.saturating_add(1) };
-        let mut moved = pin!(placement.is_over(self.misplaced));
+        let mut moved = pin!(placement.wait_until_misplaced(self.misplaced));
         *heartbeat = Heartbeat::new(BootTime::now());
         heartbeat.creation_sent(first_start);
         let mut tick = pin!(sleep_until(heartbeat.due()));
@@ -198,14 +198,14 @@ impl Task {
             };
             tokio::select! {
                 biased;
-                answer = answers.message() => {
-                    let answer = answer?.ok_or_else(|| failed("the server ended the stream"))?;
-                    let (now, revision) = (BootTime::now(), answer.header.as_ref().map_or(0, |header| header.revision));
+                response = responses.message() => {
+                    let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
+                    let (now, revision) = (BootTime::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().activity().stream_answered(now);
-                    if heartbeat.answered(revision, answer.created && answer.canceled, now) {
+                    if heartbeat.answered(revision, response.created && response.canceled, now) {
                         continue;
                     }
-                    match self.answered(answer, &mut ids, placement.token())? {
+                    match self.answered(response, &mut ids, placement.token())? {
                         FollowUp::Nothing => {}
                         FollowUp::Cancel(id) => requests.push(Request::Cancel(id)),
                         FollowUp::Later(id) => later.push_back((BootTime::now().plus(PAUSE), id)),
@@ -229,26 +229,26 @@ impl Task {
                 }
                 () = due(later.front()) => {
                     let refused = later.pop_front().and_then(|(_, id)| self.watches.remove(&id));
-                    refused.iter().for_each(|watch| watch.overtaken(Cause::Refused));
+                    refused.iter().for_each(|watch| watch.invalidated(Cause::Refused));
                 }
                 () = overdue.passed() => self.check_unanswered(&mut requests, &mut ids).await?,
                 () = &mut tick => {
                     let now = BootTime::now();
-                    if self.watches.is_empty() || answers.is_receiving() {
-                        heartbeat.heard(now);
+                    if self.watches.is_empty() || responses.is_receiving() {
+                        heartbeat.record_activity(now);
                     }
                     match heartbeat.tick(ids.server(), now) {
-                        Action::Wait | Action::Ask(Question::PendingCreation) => {}
+                        Action::Wait | Action::Ask(CheckKind::PendingCreation) => {}
                         // If the queue is full, the connection takes nothing, and no answer will come.
-                        Action::Ask(Question::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
-                        Action::Ask(Question::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
-                        Action::Ask(Question::Probe) => placement.probe(),
+                        Action::Ask(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
+                        Action::Ask(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
+                        Action::Ask(CheckKind::Probe) => placement.probe(),
                         // A probe that was running already takes the place of ours.
-                        Action::Unanswered(Question::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
-                            heartbeat.heard(at);
+                        Action::Unanswered(CheckKind::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
+                            heartbeat.record_activity(at);
                         }
                         Action::Unanswered(..) => {
-                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.heard_at()));
+                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.last_activity()));
                             placement.suspect();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
                             return Err(failed("no sign of life"));
@@ -277,7 +277,7 @@ impl Task {
     /// `Unavailable` if etcd does not answer the read either. The watches then resume on another stream.
     async fn check_unanswered(&mut self, requests: &mut Requests, ids: &mut WatchIds) -> Result<()> {
         // If etcd is away, it may come back during the read. A snapshot for each watch would only add to its load then.
-        if self.transport.is_away() || !self.transport.is_answering(Deadline::after(CHECK)).await {
+        if self.transport.is_unreachable() || !self.transport.is_answering(Deadline::after(CHECK_TIMEOUT)).await {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
         let mut count = 0;
@@ -303,7 +303,7 @@ impl Task {
     fn refuse_all(&mut self, why: &Error) {
         tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
         for (_, watch) in self.watches.drain() {
-            watch.overtaken(Cause::Refused);
+            watch.invalidated(Cause::Refused);
         }
         self.load.store(self.commands.len(), Ordering::Relaxed);
     }
@@ -326,31 +326,36 @@ impl Task {
     /// # Errors
     /// `Unauthenticated` if the stream's `token` is stale. `Unavailable` if a stale token may be the reason why a watch
     /// was refused.
-    fn answered(&mut self, answer: WatchResponse, ids: &mut WatchIds, token: Option<TokenVersion>) -> Result<FollowUp> {
-        let id = ids.of_answer(&answer);
-        if answer.canceled
-            && let Some(error) = self.transport.stale_token_error(&answer.cancel_reason)
+    fn answered(
+        &mut self,
+        response: WatchResponse,
+        ids: &mut WatchIds,
+        token: Option<TokenVersion>,
+    ) -> Result<FollowUp> {
+        let id = ids.of_response(&response);
+        if response.canceled
+            && let Some(error) = self.transport.stale_token_error(&response.cancel_reason)
         {
             return Err(error);
         }
-        let refused = answer.created && answer.canceled && answer.compact_revision == 0;
+        let refused = response.created && response.canceled && response.compact_revision == 0;
         if refused && token.is_some_and(|token| token != self.transport.token_version()) {
             // Servers before 3.5.6 report a stale token as missing permission (etcd #14547). A new stream with the
             // current token shows whether it was that.
-            return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail(answer.cancel_reason));
+            return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail(response.cancel_reason));
         }
         self.failures = 0;
         if std::mem::take(&mut self.is_down) {
             tracing::info!(watches = self.watches.len(), "watches resumed");
         }
-        let canceled = answer.canceled;
+        let canceled = response.canceled;
         let Some(id) = id else { return Ok(FollowUp::Nothing) };
-        self.is_unanswered &= !answer.created;
+        self.is_unanswered &= !response.created;
         let Some(watch) = self.watches.get_mut(&id) else {
             // Cancelled, or given up, before it was created.
-            return Ok(if answer.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
+            return Ok(if response.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
         };
-        Ok(match watch.answered(answer) {
+        Ok(match watch.answered(response) {
             Progress::Continues => FollowUp::Nothing,
             Progress::Refused => FollowUp::Later(id),
             Progress::Over => {
@@ -376,7 +381,7 @@ impl Drop for Task {
     fn drop(&mut self) {
         // When the client closes, this has no effect. After a panic, the consumers start again on another stream.
         for watch in self.watches.values() {
-            watch.overtaken(Cause::StreamGone);
+            watch.invalidated(Cause::StreamGone);
         }
     }
 }

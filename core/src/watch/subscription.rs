@@ -61,13 +61,13 @@ impl Subscription {
     }
 
     /// Passes an answer to the consumer. Returns whether the watch continues.
-    pub(super) fn answered(&mut self, answer: WatchResponse) -> Progress {
+    pub(super) fn answered(&mut self, response: WatchResponse) -> Progress {
         self.is_answered = true;
-        if answer.created && self.began.elapsed() > MAX_LAG {
+        if response.created && self.began.elapsed() > MAX_LAG {
             self.cursor.expect_no_lag();
         }
-        let reason = answer.cancel_reason.clone();
-        match self.cursor.step(Message::from(answer)) {
+        let reason = response.cancel_reason.clone();
+        match self.cursor.step(Message::from(response)) {
             Step::Deliver(changes) => {
                 self.set_connected(true);
                 if !changes.is_empty() && self.buffer.push(changes) {
@@ -81,8 +81,8 @@ impl Subscription {
                 self.buffer.gap();
                 Progress::Continues
             }
-            Step::Overtaken(why) => {
-                self.overtaken(why);
+            Step::Invalidated(why) => {
+                self.invalidated(why);
                 Progress::Over
             }
             Step::Resume => {
@@ -93,8 +93,8 @@ impl Subscription {
     }
 
     /// The consumer must start again with a snapshot.
-    pub(super) fn overtaken(&self, why: Cause) {
-        self.buffer.overtaken(why);
+    pub(super) fn invalidated(&self, why: Cause) {
+        self.buffer.invalidated(why);
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
@@ -108,9 +108,9 @@ impl Subscription {
         }
     }
 
-    /// The stream is given up. Its last sign of life was at `heard_at`.
-    pub(super) fn fell_silent(&self, heard_at: BootTime) {
-        self.buffer.set_disconnected_since(Some(heard_at));
+    /// The stream is given up. Its last sign of life was at `last_activity`.
+    pub(super) fn fell_silent(&self, last_activity: BootTime) {
+        self.buffer.set_disconnected_since(Some(last_activity));
     }
 
     /// The server refused the watch, or ended it.
@@ -128,7 +128,7 @@ impl Subscription {
         if self.connected != Some(false) {
             self.buffer.connected(false);
         }
-        self.overtaken(Cause::Unanswered);
+        self.invalidated(Cause::Unanswered);
     }
 
     pub(super) fn start_revision(&self) -> i64 {

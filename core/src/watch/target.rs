@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::staleness::Staleness;
 use crate::error::printable;
+use crate::kv_client::Range;
 use crate::monitoring::{Describe, WatchMetrics};
-use crate::range::Range;
 
 /// What is watched. The watch and its subscriptions share it.
 #[derive(Debug)]

@@ -17,7 +17,7 @@ pub(crate) struct CompactionRequest {
 
 impl Request for CompactionRequest {
     const METHOD: Method = Method::new("/etcdserverpb.KV/Compact");
-    type Answer = PbCompactionResponse;
+    type Response = PbCompactionResponse;
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -25,7 +25,7 @@ pub(crate) struct LeaseLeasesRequest {}
 
 impl Request for LeaseLeasesRequest {
     const METHOD: Method = Method::reading("/etcdserverpb.Lease/LeaseLeases");
-    type Answer = PbLeaseLeasesResponse;
+    type Response = PbLeaseLeasesResponse;
 }
 
 macro_rules! paths {
@@ -64,7 +64,7 @@ impl RawMessage {
 
 impl Request for RawMessage {
     const METHOD: Method = Method::reading("");
-    type Answer = Self;
+    type Response = Self;
 
     fn method(&self) -> Method {
         Method { path: self.path, ..Self::METHOD }

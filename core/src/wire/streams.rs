@@ -4,8 +4,6 @@ use bytes::Bytes;
 use etcd_client::proto::PbResponseHeader;
 use prost::Message;
 
-use crate::key_value::KeyValue;
-
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct LeaseKeepAliveRequest {
     #[prost(int64, tag = "1")]
@@ -115,7 +113,7 @@ pub(crate) struct Event {
     pub(crate) prev_kv: Option<EventKv>,
 }
 
-/// `mvccpb.KeyValue`. Key and value refer to the received buffer and are copied only when converted to a [`KeyValue`].
+/// `mvccpb.KeyValue`. Key and value refer to the received buffer and are copied only when converted to a `KeyValue`.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct EventKv {
     #[prost(bytes = "bytes", tag = "1")]
@@ -130,17 +128,4 @@ pub(crate) struct EventKv {
     pub(crate) value: Bytes,
     #[prost(int64, tag = "6")]
     pub(crate) lease: i64,
-}
-
-impl From<EventKv> for KeyValue {
-    fn from(kv: EventKv) -> Self {
-        Self {
-            key: kv.key.to_vec(),
-            value: kv.value.to_vec(),
-            create_revision: kv.create_revision,
-            mod_revision: kv.mod_revision,
-            version: kv.version,
-            lease: kv.lease,
-        }
-    }
 }

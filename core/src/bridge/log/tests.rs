@@ -11,8 +11,8 @@ fn taken(log: &Log, about: &str) -> (Vec<(LogLevel, String)>, u64) {
     (records.map(|record| (record.level, record.text)).collect(), dropped)
 }
 
-fn listening(most: LogLevel) -> (Arc<Log>, Arc<AtomicUsize>) {
-    let (log, wakes) = (Log::new(most), Arc::new(AtomicUsize::new(0)));
+fn listening(max: LogLevel) -> (Arc<Log>, Arc<AtomicUsize>) {
+    let (log, wakes) = (Log::new(max), Arc::new(AtomicUsize::new(0)));
     let counted = wakes.clone();
     log.listen(move || {
         counted.fetch_add(1, Ordering::SeqCst);

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Work;
 use super::stack;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::Deadline;
 
 /// How often the driver thread checks whether an application thread runs the runtime. After an application thread has
@@ -49,7 +49,7 @@ pub(super) struct RuntimeDriver {
 #[derive(Debug, Default)]
 struct State {
     /// Whether the driver thread was asked to stop running the runtime, or has stopped and checks periodically.
-    driver_thread_is_away: bool,
+    driver_thread_is_parked: bool,
     /// Whether an application thread runs the runtime, or is about to.
     has_host_driver: bool,
     /// The number of application threads that wait without running the runtime.
@@ -113,7 +113,7 @@ impl RuntimeDriver {
             }
             state = self.changed.wait_timeout(state, CHECK_INTERVAL).unwrap_or_else(PoisonError::into_inner).0;
         }
-        state.driver_thread_is_away = false;
+        state.driver_thread_is_parked = false;
         state.wake_requested = false;
     }
 
@@ -122,22 +122,22 @@ impl RuntimeDriver {
         let mut state = self.state();
         let is_only_waiter = !state.has_host_driver && state.other_waiters == 0;
         state.solo_waits = if is_only_waiter { state.solo_waits.saturating_add(1) } else { 0 };
-        let driver_thread_is_away = state.driver_thread_is_away;
+        let driver_thread_is_parked = state.driver_thread_is_parked;
         if is_only_waiter
-            && (driver_thread_is_away || state.solo_waits >= MIN_SOLO_WAITS)
+            && (driver_thread_is_parked || state.solo_waits >= MIN_SOLO_WAITS)
             && stack::has_room()
             && !is_ending()
         {
             state.has_host_driver = true;
             state.host_turns = state.host_turns.wrapping_add(1);
-            if !driver_thread_is_away {
-                state.driver_thread_is_away = true;
+            if !driver_thread_is_parked {
+                state.driver_thread_is_parked = true;
                 self.handover_requested.notify_one();
             }
             return Waiter { driver: self, is_driver: true };
         }
         state.other_waiters += 1;
-        if driver_thread_is_away && !state.has_host_driver {
+        if driver_thread_is_parked && !state.has_host_driver {
             self.changed.notify_one();
         }
         Waiter { driver: self, is_driver: false }
@@ -146,7 +146,7 @@ impl RuntimeDriver {
     /// Wakes the driver thread if no thread runs the runtime, because there is new work.
     pub(super) fn wake_driver_thread(&self) {
         let mut state = self.state();
-        if !state.has_host_driver && state.driver_thread_is_away {
+        if !state.has_host_driver && state.driver_thread_is_parked {
             state.wake_requested = true;
             self.changed.notify_one();
         }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::ptr;
 
 /// The stack that tasks in the runtime may need: twice the maximum seen in a debug build.
-const NEEDED: usize = 768 * 1024;
+const MIN_FREE_STACK: usize = 768 * 1024;
 
 /// Whether this thread has enough stack to run the runtime. False on a stack that is not the thread's own, such as
 /// that of a coroutine.
@@ -20,7 +20,7 @@ pub(super) fn has_room() -> bool {
     });
     let mark = 0u8;
     let here = ptr::from_ref(&mark).addr();
-    here < bounds.1 && here.saturating_sub(bounds.0) >= NEEDED
+    here < bounds.1 && here.saturating_sub(bounds.0) >= MIN_FREE_STACK
 }
 
 /// The address range of this thread's stack, which grows down from the end.

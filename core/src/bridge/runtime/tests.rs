@@ -160,13 +160,13 @@ fn many_threads_that_come_and_go_all_get_their_answers() {
             scope.spawn(move || {
                 for turn in 0..300 {
                     let micros = (thread * 7919 + turn * 104_729) % 1500;
-                    let answer = run(runtime, async move {
+                    let response = run(runtime, async move {
                         if micros > 300 {
                             tokio::time::sleep(Duration::from_micros(micros)).await;
                         }
                         turn
                     });
-                    assert_eq!(answer, turn);
+                    assert_eq!(response, turn);
                     if micros % 5 == 0 {
                         // Lets other threads be the only one waiting.
                         thread::sleep(Duration::from_micros(4 * micros));

@@ -1,7 +1,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use super::*;
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 
 fn file(directory: &Path, endpoint: &str) -> CacheFile {
     let (cluster, prefix) = (endpoint.to_owned(), "/a/services/b c/".to_owned());

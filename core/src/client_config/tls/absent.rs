@@ -19,7 +19,7 @@ impl TlsMaterial {
 }
 
 impl Tls {
-    pub(crate) async fn shake_hands<S>(&self, _stream: S) -> Result<S, BoxError> {
+    pub(crate) async fn handshake<S>(&self, _stream: S) -> Result<S, BoxError> {
         match *self {}
     }
 }

@@ -15,7 +15,7 @@ use super::pem::{certificates, private_key, roots, system_roots};
 use super::verifier::{ServerVerifier, provider};
 use super::{Pem, TlsConfig};
 
-use crate::mutex::locked;
+use crate::sync::locked;
 
 const HTTP2: &[u8] = b"h2";
 
@@ -76,13 +76,13 @@ impl Tls {
     ///
     /// # Errors
     /// When one side rejects the other, or the server does not speak HTTP/2.
-    pub(crate) async fn shake_hands<S>(&self, stream: S) -> Result<TlsStream<S>, BoxError>
+    pub(crate) async fn handshake<S>(&self, stream: S) -> Result<TlsStream<S>, BoxError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let connector = Renewable::connector(&self.renewable).await;
         let shaken = connector.connect(self.server_name.clone(), stream).await;
-        let stream = shaken.map_err(|error| self.renewable.config.explained(error))?;
+        let stream = shaken.map_err(|error| self.renewable.config.with_hint(error))?;
         match stream.get_ref().1.alpn_protocol() {
             Some(HTTP2) => Ok(stream),
             _ => Err("HTTP/2 was not negotiated".into()),
@@ -138,15 +138,20 @@ impl TlsConfig {
         let server_name = self.server_name.as_ref().map(|name| server_name(name)).transpose();
         let server_name = server_name.map_err(|why| problems.push(format!("tls.server_name: {why}"))).ok()?;
         let current = Mutex::new(Current { connector: connector?, fingerprint });
-        let renewable = Arc::new(Renewable { config: self.anchored(), current, hasher });
+        let renewable = Arc::new(Renewable { config: self.with_absolute_paths(), current, hasher });
         (problems.len() == before).then_some(TlsMaterial { renewable, server_name })
     }
 
     /// The same settings, for files that are read again later.
-    fn anchored(&self) -> Self {
-        let anchored = |pem: &Option<Pem>| pem.as_ref().map(Pem::anchored);
+    fn with_absolute_paths(&self) -> Self {
+        let with_absolute_paths = |pem: &Option<Pem>| pem.as_ref().map(Pem::with_absolute_paths);
         let server_name = self.server_name.clone();
-        Self { ca: anchored(&self.ca), cert: anchored(&self.cert), key: anchored(&self.key), server_name }
+        Self {
+            ca: with_absolute_paths(&self.ca),
+            cert: with_absolute_paths(&self.cert),
+            key: with_absolute_paths(&self.key),
+            server_name,
+        }
     }
 
     fn read(&self, problems: &mut Vec<String>) -> Documents {
@@ -218,7 +223,7 @@ impl TlsConfig {
     }
 
     /// Adds to a rejected certificate's error what the user can do about it.
-    fn explained(&self, error: std::io::Error) -> BoxError {
+    fn with_hint(&self, error: std::io::Error) -> BoxError {
         let authorities = || match &self.ca {
             Some(ca) => format!("the authorities in {} (tls.ca)", ca.name()),
             None => "the authorities of this system; name the right one in tls.ca".to_owned(),

@@ -22,7 +22,7 @@ impl Pem {
     }
 
     /// The same document, also after the program has changed its directory.
-    pub(super) fn anchored(&self) -> Self {
+    pub(super) fn with_absolute_paths(&self) -> Self {
         match self.file().map(std::path::absolute) {
             Some(Ok(path)) => Pem::File(path),
             _ => self.clone(),

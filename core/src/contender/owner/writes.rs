@@ -2,11 +2,10 @@
 
 use super::Owner;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::PutOptions;
-use crate::lease::UNKNOWN;
+use crate::kv_client::{Cmp, Compare, Op, OpResult, PutOptions, Txn};
+use crate::lease_client::UNKNOWN;
 use crate::time::Deadline;
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
 
 impl Owner {
     /// Puts any key, provided that the lock or leadership is still held when the request reaches etcd. Returns the
@@ -75,7 +74,7 @@ impl Owner {
     pub(crate) async fn while_held<T>(&self, op: &'static str, write: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             biased;
-            answer = write => answer,
+            response = write => response,
             () = self.ended() => Err(self.lost(op).with_maybe_applied(true)),
         }
     }

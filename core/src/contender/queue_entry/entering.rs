@@ -4,16 +4,14 @@ use super::{Entered, QueueEntry};
 use crate::contender::AcquireRequest;
 use crate::contender::withdrawal::Presence;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::kv_client::WRITE_TIMEOUT;
-use crate::lease::UNKNOWN;
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
+use crate::lease_client::UNKNOWN;
 use crate::session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
 
 /// After more lost answers than this in a row, return an error instead of trying again: the network is not the cause.
-const MAX_LOST_ANSWERS: u32 = 4;
+const MAX_LOST_RESPONSES: u32 = 4;
 
 impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose answer was lost has put it.
@@ -23,7 +21,7 @@ impl QueueEntry {
         let (_slot, deadline) = kv_client.slot(tasks.entering()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
         let mut attempt = kv_client.clone().until(deadline.min(Deadline::after(WRITE_TIMEOUT)));
-        let mut lost_answers = 0;
+        let mut lost_responses = 0;
         loop {
             let session = self.session()?;
             let fence = session.fence();
@@ -60,8 +58,8 @@ impl QueueEntry {
                     return Err(error.or_key(request.key).with_maybe_applied(self.presence == Presence::Unknown));
                 }
                 Err(error) => {
-                    lost_answers += 1;
-                    if lost_answers > MAX_LOST_ANSWERS {
+                    lost_responses += 1;
+                    if lost_responses > MAX_LOST_RESPONSES {
                         return Err(error.or_key(request.key));
                     }
                     attempt = kv_client.clone();

@@ -8,12 +8,9 @@ use crate::contender::blockers::BlockerWatches;
 use crate::contender::queue::{are_predecessors, blockers, count_before};
 use crate::contender::withdrawal::{MAX_PAUSE, MIN_PAUSE};
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KeyValue, KvClient, Op, OpResult, Range, Txn, TxnResult};
 use crate::time::Backoff;
 use crate::transport::CallKind;
-use crate::txn::{Op, OpResult, Txn, TxnResult};
 
 /// The revision with which a read returns the current state.
 const NOW: i64 = 0;
@@ -21,7 +18,7 @@ const NOW: i64 = 0;
 /// The result of reading the queue.
 struct Seen {
     /// Whether our key still exists, with the same create revision.
-    is_there: bool,
+    exists: bool,
     /// The result of the mode's reads: contenders before us, or keys of longer names.
     before: Vec<KeyValue>,
     revision: i64,
@@ -52,7 +49,7 @@ impl QueueEntry {
                     place = place.map(|place: u64| place.saturating_sub(1).max(1));
                 }
                 // The entry remains valid as long as the session, even if a read fails.
-                Err(error) if may_pass(&error) && !request.deadline.has_passed() => {
+                Err(error) if is_transient(&error) && !request.deadline.has_passed() => {
                     tracing::debug!(%error, key = self.key, "checking the queue failed; trying again");
                     self.wait_for(backoff.pause(), request).await?;
                 }
@@ -78,7 +75,7 @@ impl QueueEntry {
                 Err(error) if error.kind() == ErrorKind::Compacted && at != NOW => at = NOW,
                 Err(error) => {
                     tracing::debug!(%error, key = self.key, "counting the contenders ahead failed");
-                    if !may_pass(&error) {
+                    if !is_transient(&error) {
                         return std::future::pending().await;
                     }
                     backoff.pause().await;
@@ -151,7 +148,7 @@ impl QueueEntry {
             let read = wants.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
             match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.seen_in(result, mine))
             {
-                Ok(Seen { is_there: true, before, revision })
+                Ok(Seen { exists: true, before, revision })
                     if are_predecessors(&self.queue, &before, mine)
                         && request.mode.blockers(&self.queue, before.clone()).is_empty() =>
                 {
@@ -162,8 +159,8 @@ impl QueueEntry {
             }
         }
         let read = wants.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
-        let Seen { is_there, before, revision } = self.seen_in(kv_client.commit(read, CallKind::Read).await?, mine);
-        if !is_there {
+        let Seen { exists, before, revision } = self.seen_in(kv_client.commit(read, CallKind::Read).await?, mine);
+        if !exists {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));
         }
@@ -172,12 +169,12 @@ impl QueueEntry {
 
     fn seen_in(&self, result: TxnResult, mine: i64) -> Seen {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
-        let is_there = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
-        Seen { is_there, before: results.flatten().collect(), revision: result.revision }
+        let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
+        Seen { exists, before: results.flatten().collect(), revision: result.revision }
     }
 }
 
 /// Whether the error may be temporary. `Compacted` is: the revision of the first read was compacted before the second.
-fn may_pass(error: &Error) -> bool {
+fn is_transient(error: &Error) -> bool {
     error.is_retryable() || error.kind() == ErrorKind::Compacted
 }

@@ -28,9 +28,9 @@ fn instances_that_lose_etcd_one_after_another_stay_together() {
 
 #[test]
 fn however_many_instances_lose_etcd_together_all_stay() {
-    let ids = Vec::from_iter((0..MAX_LEFT + 1_000).map(|id| id.to_string())).join(" ");
+    let ids = Vec::from_iter((0..MAX_REMOVED + 1_000).map(|id| id.to_string())).join(" ");
     let kept = shown(&mut last(), [(1, &ids), (2, "")]);
-    assert_eq!(kept.split_whitespace().count(), MAX_LEFT + 1_000);
+    assert_eq!(kept.split_whitespace().count(), MAX_REMOVED + 1_000);
 }
 
 #[test]

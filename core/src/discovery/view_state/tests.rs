@@ -1,8 +1,8 @@
 use super::*;
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind};
-use crate::key_value::KeyValue;
 use crate::keyspace::Keyspace;
+use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot};
 
 fn updater() -> ViewUpdater {

@@ -60,7 +60,7 @@ impl Status {
     pub(super) fn resigned(&mut self) {
         self.state = CandidacyState::Resigned;
         if let Some(leadership) = &self.leadership {
-            leadership.give_back();
+            leadership.mark_released();
         }
     }
 
@@ -85,7 +85,7 @@ impl Status {
     /// The current state. It compares clocks: a leadership may be over before the task has published the loss.
     pub(super) fn state(&self) -> CandidacyState {
         match (self.state, &self.leadership) {
-            (CandidacyState::Leading { .. }, Some(over)) if !over.is_leader() => match over.was_given_back() {
+            (CandidacyState::Leading { .. }, Some(over)) if !over.is_leader() => match over.was_released() {
                 true => CandidacyState::Resigned,
                 false => CandidacyState::Lost,
             },

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::key_value::KeyValue;
 use crate::keyspace::only_segment;
+use crate::kv_client::KeyValue;
 use crate::watch::{Change, Update};
 
 /// The candidates of an election.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::error::Result;
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 use crate::view::{Content, Progress};
 use crate::watch::{Change, Update};
 

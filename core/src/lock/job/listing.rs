@@ -7,7 +7,7 @@ use super::store::JobStore;
 use crate::client::Client;
 use crate::error::Result;
 use crate::keyspace::only_segment;
-use crate::range::Range;
+use crate::kv_client::Range;
 
 const OP: &str = "job.list";
 

@@ -128,7 +128,7 @@ impl Deref for Run {
     }
 }
 
-impl From<&Run> for crate::txn::Guard {
+impl From<&Run> for crate::kv_client::Guard {
     fn from(run: &Run) -> Self {
         run.guard()
     }

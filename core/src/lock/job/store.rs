@@ -4,12 +4,10 @@ use super::record::Record;
 use crate::client::Client;
 use crate::contender::Owner;
 use crate::error::{Error, ErrorKind, Result};
-use crate::key_value::KeyValue;
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::WRITE_TIMEOUT;
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
 use crate::time::Deadline;
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
 
 /// Access to the record of one job. Keeps the client alive.
 pub(super) struct JobStore {

@@ -1,5 +1,5 @@
-use super::{Basis, Found, Ownership};
-use crate::key_value::KeyValue;
+use super::{Found, Ownership, Precondition};
+use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot, Update};
 
 const OURS: i64 = 7;
@@ -30,15 +30,15 @@ fn registered() -> Ownership {
 fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
     let mut newer = Ownership::new(false);
     newer.granted(OURS);
-    assert_eq!(newer.basis(), Basis::Anything);
-    newer.lost_answer();
-    assert_eq!(newer.basis(), Basis::Absent, "it looks before it writes once more");
+    assert_eq!(newer.precondition(), Precondition::Anything);
+    newer.lost_response();
+    assert_eq!(newer.precondition(), Precondition::Absent, "it looks before it writes once more");
     assert_eq!(newer.refused(Some(key("b", 4, THEIRS)), b"a", OURS), Found::Outdated);
-    assert_eq!(newer.basis(), Basis::At(4));
+    assert_eq!(newer.precondition(), Precondition::At(4));
 
     let mut exclusive = Ownership::new(true);
     exclusive.granted(OURS);
-    assert_eq!(exclusive.basis(), Basis::Absent);
+    assert_eq!(exclusive.precondition(), Precondition::Absent);
     assert_eq!(exclusive.refused(Some(key("b", 4, THEIRS)), b"a", OURS), taken("b"));
     assert_eq!(exclusive.refused(Some(key("b", 4, 0)), b"a", OURS), taken("b"), "also without a lease");
 }
@@ -47,10 +47,10 @@ fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
 fn a_write_whose_answer_was_lost_is_recognised() {
     let mut ownership = Ownership::new(false);
     ownership.granted(OURS);
-    ownership.lost_answer();
+    ownership.lost_response();
     assert_eq!(ownership.refused(Some(key("a", 12, OURS)), b"a", OURS), Found::Ours(12));
     assert_eq!(ownership.refused(Some(key("older", 11, OURS)), b"a", OURS), Found::Outdated);
-    assert_eq!(ownership.basis(), Basis::At(11));
+    assert_eq!(ownership.precondition(), Precondition::At(11));
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn a_deleted_key_is_written_again_only_where_nobody_has_it_meanwhile() {
     let delete = |revision| events(Change::delete(b"k".to_vec(), revision));
     assert_eq!(ownership.saw(delete(9)), Found::Ours(10), "the end of an earlier one");
     assert_eq!(ownership.saw(delete(11)), Found::Outdated);
-    assert_eq!((ownership.basis(), ownership.is_gone()), (Basis::Absent, true));
+    assert_eq!((ownership.precondition(), ownership.is_gone()), (Precondition::Absent, true));
     assert_eq!(ownership.refused(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
 }
 
@@ -76,11 +76,11 @@ fn a_deleted_key_is_written_again_only_where_nobody_has_it_meanwhile() {
 fn the_key_has_ended_with_its_lease() {
     let mut ownership = registered();
     ownership.lease_is_gone();
-    assert_eq!(ownership.basis(), Basis::Absent, "one request writes it again");
+    assert_eq!(ownership.precondition(), Precondition::Absent, "one request writes it again");
     assert_eq!(ownership.refused(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
     let mut first = Ownership::new(false);
     first.lease_is_gone();
-    assert_eq!(first.basis(), Basis::Anything, "there was no key yet");
+    assert_eq!(first.precondition(), Precondition::Anything, "there was no key yet");
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
     let mut refused = registered();
     assert_eq!(refused.refused(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
     assert_eq!(refused.refused(Some(key("old", 4, THEIRS)), b"a", OURS), Found::Outdated);
-    assert_eq!(refused.basis(), Basis::At(4));
+    assert_eq!(refused.precondition(), Precondition::At(4));
     assert_eq!(refused.refused(Some(key("new", 6, THEIRS)), b"a", OURS), taken("new"), "registered after the restore");
     assert_eq!(registered().saw(snapshot(20, key("a", 10, OURS))), Found::Ours(10));
     assert_eq!(registered().saw(Update::Resync(Snapshot { revision: 20, kvs: vec![] })), Found::Outdated);
@@ -104,7 +104,7 @@ fn a_key_that_somebody_wrote_again_without_a_lease_is_taken_back() {
     for value in ["a", "b", ""] {
         let mut ownership = registered();
         assert_eq!(ownership.saw(by_hand(value, 15)), Found::Outdated, "{value:?}");
-        assert_eq!(ownership.basis(), Basis::At(15));
+        assert_eq!(ownership.precondition(), Precondition::At(15));
         let mut refused = registered();
         assert_eq!(refused.refused(Some(key(value, 15, 0)), b"a", OURS), Found::Outdated, "{value:?}");
     }
@@ -114,16 +114,16 @@ fn a_key_that_somebody_wrote_again_without_a_lease_is_taken_back() {
 fn a_paused_registration_deletes_only_what_is_its_own() {
     let mut ownership = registered();
     ownership.withdrawn(Some(&key("late", 12, OURS)), 13);
-    assert_eq!((ownership.basis(), ownership.may_be_there()), (Basis::At(12), true), "it is deleted again");
+    assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::At(12), true), "it is deleted again");
     ownership.withdrawn(None, 14);
-    assert_eq!((ownership.basis(), ownership.may_be_there()), (Basis::Absent, false));
+    assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::Absent, false));
     ownership.saw(events(Change::delete(b"k".to_vec(), 14)));
     ownership.saw(events(Change::put(key("late", 15, OURS))));
-    assert!(ownership.may_be_there(), "a late write of ours");
+    assert!(ownership.may_exist(), "a late write of ours");
     ownership.withdrawn(None, 16);
     for lease in [THEIRS, 0] {
         ownership.saw(events(Change::put(key("b", 17, lease))));
-        assert!(!ownership.may_be_there(), "it is somebody else's");
+        assert!(!ownership.may_exist(), "it is somebody else's");
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
         ownership.withdrawn(Some(&key("b", 17, lease)), 20);
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));

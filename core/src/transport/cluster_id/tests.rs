@@ -16,10 +16,10 @@ proptest! {
         let expected = header.map_or(0, |(cluster_id, _)| cluster_id);
         let header =
             header.map(|(cluster_id, member_id)| PbResponseHeader { cluster_id, member_id, ..Default::default() });
-        let answer = PbRangeResponse { header, count: 1, ..Default::default() };
-        prop_assert_eq!(of_answer(&answer.encode_to_vec()), expected);
+        let response = PbRangeResponse { header, count: 1, ..Default::default() };
+        prop_assert_eq!(of_response(&response.encode_to_vec()), expected);
         let mut start = StreamStart::default();
-        let ids: Vec<_> = framed(&answer).unwrap().chunks(part).filter_map(|part| start.read(part)).collect();
+        let ids: Vec<_> = framed(&response).unwrap().chunks(part).filter_map(|part| start.read(part)).collect();
         prop_assert_eq!(ids, [expected]);
     }
 

@@ -107,9 +107,9 @@ proptest! {
     #[test]
     fn one_stray_member_of_three_never_takes_over(events in prop::collection::vec((0u32..3, any::<bool>()), 1..60)) {
         let mut vote = decided(3, 3);
-        for (second, (address, answers)) in (1..).zip(events) {
+        for (second, (address, responses)) in (1..).zip(events) {
             let now = at(second * 1000);
-            match answers {
+            match responses {
                 true => vote.answered(address, if address == 0 { OTHER } else { OURS }, now),
                 false => vote.failed(address, now),
             }

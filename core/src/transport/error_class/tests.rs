@@ -5,7 +5,7 @@ use tonic::{Code, Status};
 use tower::BoxError;
 
 use super::{
-    ErrorClass, MESSAGES, RetryAction, SendOutcome, class, into_error, is_etcd, is_leader_trouble, is_stale_token,
+    ErrorClass, MESSAGES, RetryAction, SendOutcome, class, into_error, is_etcd, is_leader_error, is_stale_token,
 };
 use crate::error::ErrorKind as K;
 use crate::transport::endpoint::EndpointId;
@@ -138,9 +138,9 @@ fn an_answer_proves_an_etcd_that_serves_only_when_it_is_one() {
     assert!(is_etcd("etcdserver: user name is empty"));
     assert!(is_etcd("etcdserver: words of a later version"));
     assert!(!is_etcd("etcdserver: no leader"));
-    assert!(is_leader_trouble("etcdserver: no leader"));
+    assert!(is_leader_error("etcdserver: no leader"));
     for proxy in ["grpc-status header missing, mapped from HTTP status code 404", "no healthy upstream", ""] {
-        assert!(!is_etcd(proxy) && !is_leader_trouble(proxy), "{proxy}");
+        assert!(!is_etcd(proxy) && !is_leader_error(proxy), "{proxy}");
     }
 }
 

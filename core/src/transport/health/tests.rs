@@ -29,7 +29,7 @@ fn a_new_endpoint_is_probed_at_once_and_not_preferred() {
 #[test]
 fn a_probe_that_was_not_given_its_time_condemns_nobody_and_the_next_gets_more() {
     let mut health = healthy();
-    health.report(HealthSignal::Trouble, at(1));
+    health.report(HealthSignal::Failed, at(1));
     let (state, timeout) = (health.state(), health.timeout());
     health.extend_timeout();
     assert_eq!(health.state(), state);
@@ -40,7 +40,7 @@ fn a_probe_that_was_not_given_its_time_condemns_nobody_and_the_next_gets_more() 
 fn a_slow_request_alone_never_makes_an_endpoint_go_away() {
     let mut health = healthy();
     for second in 1..100 {
-        assert_eq!(health.report(HealthSignal::Trouble, at(second * 1000)), Change::None);
+        assert_eq!(health.report(HealthSignal::Failed, at(second * 1000)), Change::None);
         assert_eq!(health.state(), HealthState::Suspect);
         assert_eq!(health.apply_verdict(Verdict::Alive, at(second * 1000 + 1), 0.5, true), Change::None);
         assert_eq!(health.state(), HealthState::Healthy);
@@ -59,7 +59,7 @@ fn a_refused_connection_is_left_at_once_and_its_streams_are_not_cut() {
 #[test]
 fn a_silent_endpoint_loses_its_connections_each_time() {
     let mut health = healthy();
-    health.report(HealthSignal::Trouble, at(0));
+    health.report(HealthSignal::Failed, at(0));
     assert_eq!(health.apply_verdict(Verdict::Silent, at(1000), 0.5, true), Change::Disconnect);
     assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), 0.5, true), Change::DisconnectAgain);
     assert_eq!(health.apply_verdict(Verdict::Alive, at(3000), 0.5, true), Change::Recovered);
@@ -79,7 +79,7 @@ fn streams_are_not_cut_at_once_when_there_is_nowhere_to_go() {
 #[test]
 fn a_member_without_quorum_is_avoided_and_left_when_it_lasts() {
     let mut health = healthy();
-    health.report(HealthSignal::Trouble, at(0));
+    health.report(HealthSignal::Failed, at(0));
     assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(0), 0.5, true), Change::None);
     assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(2999), 0.5, true), Change::None);
     assert_eq!(health.state(), HealthState::Suspect);
@@ -103,7 +103,7 @@ fn doubts_cause_few_probes_and_no_avoidance() {
     let mut health = healthy();
     let mut probes = 0;
     for milli in 0..1000 {
-        health.report(HealthSignal::Doubt, at(milli));
+        health.report(HealthSignal::RequestDropped, at(milli));
         assert_eq!(health.state(), HealthState::Healthy);
         if health.due().is_some() {
             probes += 1;
@@ -123,8 +123,8 @@ fn event() -> impl Strategy<Value = Event> {
     use Event::{HealthSignal as S, Verdict as V};
     prop_oneof![
         Just(S(HealthSignal::Answered)),
-        Just(S(HealthSignal::Doubt)),
-        Just(S(HealthSignal::Trouble)),
+        Just(S(HealthSignal::RequestDropped)),
+        Just(S(HealthSignal::Failed)),
         Just(S(HealthSignal::Unreachable)),
         Just(V(Verdict::Alive)),
         Just(V(Verdict::NoQuorum)),

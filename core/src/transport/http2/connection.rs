@@ -25,7 +25,7 @@ use super::liveness::Liveness;
 use super::message_body::{Incoming, Outgoing, Upload, drop_details, poll_capacity};
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::wire;
 
 /// Clones share the connection. It is closed when the last clone is dropped and the last answer has been read.
@@ -107,8 +107,8 @@ impl Connection {
             head.headers_mut().insert("token", token.clone());
         }
         let message = Outgoing::Message(grpc::framed(request).unwrap_or_default());
-        let answer = self.send(head, &UnsentMessage::new(message)).await;
-        grpc::unframed(answer.map_err(failure::unavailable)?, max_len, || {}).await
+        let response = self.send(head, &UnsentMessage::new(message)).await;
+        grpc::unframed(response.map_err(failure::unavailable)?, max_len, || {}).await
     }
 
     /// Sends the message. The returned task, if any, sends the rest of a streaming body; dropping its handle stops it.

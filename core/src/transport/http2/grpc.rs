@@ -48,11 +48,11 @@ pub(in crate::transport) fn framed(message: &impl Message) -> Option<Bytes> {
 /// # Cancel safety
 /// Dropping the future ends the stream.
 pub(in crate::transport) async fn unframed(
-    answer: Response<impl Body<Data = Bytes, Error = Status> + Unpin>,
+    response: Response<impl Body<Data = Bytes, Error = Status> + Unpin>,
     max_len: usize,
     on_data: impl Fn(),
 ) -> Result<BytesMut, Status> {
-    let (head, mut incoming) = answer.into_parts();
+    let (head, mut incoming) = response.into_parts();
     check_http_status(head.status)?;
     // An answer with an error has no message.
     if head.headers.get(STATUS).is_some_and(|status| status != OK) {

@@ -21,7 +21,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> LateAlert<S> {
     }
 
     /// Returns `result`, or the alert if `result` says that the connection was closed.
-    fn explained<T>(&mut self, cx: &mut Context<'_>, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn or_alert<T>(&mut self, cx: &mut Context<'_>, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         let closed = |error: &io::Error| matches!(error.kind(), ErrorKind::BrokenPipe | ErrorKind::ConnectionReset);
         match result {
             Poll::Ready(Err(error)) if closed(&error) => Poll::Ready(Err(self.alert(cx).unwrap_or(error))),
@@ -47,7 +47,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> LateAlert<S> {
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for LateAlert<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.0).poll_write(cx, bytes);
-        self.explained(cx, written)
+        self.or_alert(cx, written)
     }
 
     fn poll_write_vectored(
@@ -56,7 +56,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for LateAlert<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.0).poll_write_vectored(cx, slices);
-        self.explained(cx, written)
+        self.or_alert(cx, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -65,7 +65,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for LateAlert<S> {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.0).poll_flush(cx);
-        self.explained(cx, flushed)
+        self.or_alert(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

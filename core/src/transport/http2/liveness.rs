@@ -96,11 +96,11 @@ impl Liveness {
 
     /// Whether a check is answered in time.
     async fn is_answered(&self, check: &mut Check, timeout: Duration) -> Result<bool, h2::Error> {
-        let mut answer = pin!(check.run());
+        let mut response = pin!(check.run());
         loop {
             let (due, last_received) = (Instant::now() + timeout, self.last_received());
-            match timeout_at(due, &mut answer).await {
-                Ok(answer) => return answer.map(|()| true),
+            match timeout_at(due, &mut response).await {
+                Ok(response) => return response.map(|()| true),
                 // The answer arrives after all data that was sent before it, and that data is still arriving, for
                 // example a large answer over a slow link.
                 Err(_) if self.last_received() > last_received => {}

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use super::message_body::Outgoing;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// The message of a request until a connection sends it or the caller takes it back. Only one of them gets it.
 ///

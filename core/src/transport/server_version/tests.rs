@@ -9,10 +9,10 @@ fn versions_with_silent_trouble_are_known() {
         "3.5.27", "3.6.8",
     ];
     for text in troubled {
-        assert!(Version::parse(text).unwrap().trouble().is_some(), "{text}");
+        assert!(Version::parse(text).unwrap().problem().is_some(), "{text}");
     }
     for text in ["3.4.42", "3.5.28", "3.5.30", "3.6.9", "3.7.0", "3.7.3", "3.8.0-alpha.0", "4.0.0"] {
-        assert!(Version::parse(text).unwrap().trouble().is_none(), "{text}");
+        assert!(Version::parse(text).unwrap().problem().is_none(), "{text}");
     }
 }
 

@@ -111,7 +111,7 @@ async fn closing_ends_a_renewal_and_only_what_gives_back_begins_another() {
     tasks.shut_down(Duration::from_secs(5));
     tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(Granted::Token("t".to_string())) }).await.unwrap();
     tasks.ended().await;
-    assert!(tasks.gave_everything_back());
+    assert!(tasks.released_everything());
     let seen = tokens.current().version;
     drop(tasks.clone().terminate_on_drop());
     let error = tokens.renew("test", seen, soon(), &tasks, |_| std::future::pending()).await.unwrap_err();

@@ -3,8 +3,8 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
+use crate::kv_client::Range;
 use crate::monitoring::WatchMetrics;
-use crate::range::Range;
 use crate::watch::Staleness;
 
 fn change(key: u8, revision: i64) -> Change {
@@ -53,7 +53,7 @@ fn more_keys_than_fit_ask_for_a_new_list_and_hold_no_memory() {
     for revision in 1..=100 {
         queue.push(vec![change(revision as u8, revision)], 10, 1_000_000);
     }
-    assert_eq!(queue.take(), Some(Taken::Overtaken(Cause::SlowConsumer)));
+    assert_eq!(queue.take(), Some(Taken::Invalidated(Cause::SlowConsumer)));
     assert_eq!((queue.bytes, queue.changes.len()), (0, 0));
 }
 
@@ -90,13 +90,13 @@ proptest! {
         let mut seen = BTreeMap::new();
         let mut history = vec![BTreeMap::new()];
         let mut last = 0;
-        let mut overtaken = false;
+        let mut invalidated = false;
         for (revision, (key, takes)) in (1..).zip(keys) {
             newest.insert(vec![key], revision);
             history.push(newest.clone());
             queue.push(vec![change(key, revision)], 8, 1_000_000);
             prop_assert!(queue.changes.len() <= 8);
-            while takes && !overtaken {
+            while takes && !invalidated {
                 match queue.take() {
                     Some(Taken::Events { revision, changes, settled, .. }) => {
                         prop_assert!(revision > last);
@@ -105,7 +105,7 @@ proptest! {
                         // The state is then the same as if each change had been received separately.
                         prop_assert!(!settled || seen == history[revision as usize]);
                     }
-                    Some(_) => overtaken = true,
+                    Some(_) => invalidated = true,
                     None => break,
                 }
             }
@@ -116,11 +116,11 @@ proptest! {
                     seen.extend(changes.into_iter().map(|change| (change.key().to_vec(), change.revision())));
                 }
                 _ => {
-                    overtaken = true;
+                    invalidated = true;
                     break;
                 }
             }
         }
-        prop_assert!(overtaken || seen == newest);
+        prop_assert!(invalidated || seen == newest);
     }
 }

@@ -27,7 +27,7 @@ fn an_answer_without_cluster_and_term_is_that_of_a_proxy_and_no_other_cluster() 
         assert!(matches!(cursor.step(message), Step::Deliver(_)));
     }
     let other = Message { cluster: 2, created: true, revision: 9, ..Message::default() };
-    assert_eq!(cursor.step(other), Step::Overtaken(Cause::OtherCluster));
+    assert_eq!(cursor.step(other), Step::Invalidated(Cause::OtherCluster));
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn a_snapshot_of_another_cluster_is_read_again() {
     let message = |cluster| Message { cluster, created: true, revision: 9, ..Message::default() };
     for (read, began, same) in [(1, 1, true), (1, 0, true), (0, 1, true), (1, 2, false)] {
         let step = Cursor::after(Position { revision: 5, cluster: read }).step(message(began));
-        assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Overtaken(Cause::OtherCluster) });
+        assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Invalidated(Cause::OtherCluster) });
     }
 }
 
@@ -45,7 +45,7 @@ fn a_member_may_lag_only_right_after_the_snapshot() {
     let mut cursor = Cursor::after(Position { revision: 5, cluster: 1 });
     assert_eq!(cursor.clone().step(behind()), Step::Deliver(vec![]));
     cursor.expect_no_lag();
-    assert_eq!(cursor.step(behind()), Step::Overtaken(Cause::StoreBehind));
+    assert_eq!(cursor.step(behind()), Step::Invalidated(Cause::StoreBehind));
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_watch_from_a_chosen_revision_notices_a_restored_store_before_its_first_even
     let created_at = |revision| Message { cluster: 1, created: true, revision, ..Message::default() };
     let mut cursor = Cursor::requested(101);
     assert_eq!(cursor.step(created_at(100)), Step::Deliver(vec![]));
-    assert_eq!(cursor.step(created_at(50)), Step::Overtaken(Cause::StoreBehind));
+    assert_eq!(cursor.step(created_at(50)), Step::Invalidated(Cause::StoreBehind));
 }
 
 #[test]
@@ -103,21 +103,21 @@ fn a_watch_resumes_at_the_last_revision_it_has_seen_which_etcd_refuses_if_the_ne
 #[test]
 fn compaction_and_a_restored_cluster_ask_for_a_new_list() {
     let compacted = Message { canceled: true, compact_revision: 50, ..Message::default() };
-    assert_eq!(Cursor::new(5).step(compacted), Step::Overtaken(Cause::Compacted));
+    assert_eq!(Cursor::new(5).step(compacted), Step::Invalidated(Cause::Compacted));
 
     let mut cursor = Cursor::new(5);
     cursor.step(events(&[9]));
     let other = Message { cluster: 2, revision: 20, created: true, ..Message::default() };
-    assert_eq!(cursor.clone().step(other), Step::Overtaken(Cause::OtherCluster), "another cluster");
+    assert_eq!(cursor.clone().step(other), Step::Invalidated(Cause::OtherCluster), "another cluster");
     let behind = Message { cluster: 1, revision: 3, created: true, ..Message::default() };
-    assert_eq!(cursor.clone().step(behind), Step::Overtaken(Cause::StoreBehind), "a store behind what was seen");
+    assert_eq!(cursor.clone().step(behind), Step::Invalidated(Cause::StoreBehind), "a store behind what was seen");
 
     cursor.step(Message { term: 4, ..events(&[10]) });
     let resumed = |term| Message { cluster: 1, term, revision: 99, created: true, ..Message::default() };
     assert_eq!(cursor.clone().step(resumed(4)), Step::Deliver(vec![]));
     assert_eq!(
         cursor.step(resumed(3)),
-        Step::Overtaken(Cause::StoreBehind),
+        Step::Invalidated(Cause::StoreBehind),
         "a store that has come as far again, in an earlier term"
     );
 }
@@ -139,7 +139,7 @@ fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_conne
         assert_eq!(cursor.start(), Some(99));
     }
     assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![put("a", 100)]));
-    assert_eq!(cursor.step(begun_at(99)), Step::Overtaken(Cause::StoreBehind), "behind what was seen");
+    assert_eq!(cursor.step(begun_at(99)), Step::Invalidated(Cause::StoreBehind), "behind what was seen");
 }
 
 #[test]

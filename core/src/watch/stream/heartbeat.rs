@@ -23,7 +23,7 @@ pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How to ask.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Question {
+pub(super) enum CheckKind {
     Progress,
     EmptyWatch,
     /// A creation is in flight, so nothing more is sent.
@@ -44,16 +44,16 @@ pub(super) struct Server {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Wait,
-    Ask(Question),
+    Ask(CheckKind),
     /// This question, which was asked at this time, has no answer on the stream.
-    Unanswered(Question, BootTime),
+    Unanswered(CheckKind, BootTime),
 }
 
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     /// The last sign of life.
-    heard_at: BootTime,
-    asked: Option<(Question, BootTime)>,
+    last_activity: BootTime,
+    asked: Option<(CheckKind, BootTime)>,
     /// When to call [`Heartbeat::tick`].
     due: BootTime,
     /// The highest start revision of a watch on this stream, and the highest revision that its server has reported.
@@ -65,16 +65,16 @@ pub(super) struct Heartbeat {
 
 impl Heartbeat {
     pub(super) fn new(now: BootTime) -> Self {
-        Self { heard_at: now, asked: None, due: now.plus(INTERVAL), highest_start: 0, revision: 0, refusals: 0 }
+        Self { last_activity: now, asked: None, due: now.plus(INTERVAL), highest_start: 0, revision: 0, refusals: 0 }
     }
 
-    pub(super) fn heard_at(&self) -> BootTime {
-        self.heard_at
+    pub(super) fn last_activity(&self) -> BootTime {
+        self.last_activity
     }
 
     /// The last sign of life, if it is older than that of a healthy stream to etcd can be.
     pub(super) fn silent_since(&self, now: BootTime) -> Option<BootTime> {
-        (now > self.heard_at.plus(INTERVAL)).then_some(self.heard_at)
+        (now > self.last_activity.plus(INTERVAL)).then_some(self.last_activity)
     }
 
     /// Only [`Heartbeat::tick`] changes this, so that an answer need not set a timer.
@@ -86,14 +86,14 @@ impl Heartbeat {
         self.highest_start = self.highest_start.max(start_revision);
     }
 
-    pub(super) fn heard(&mut self, at: BootTime) {
-        (self.heard_at, self.asked) = (at, None);
+    pub(super) fn record_activity(&mut self, at: BootTime) {
+        (self.last_activity, self.asked) = (at, None);
     }
 
     /// Records an answer. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd answers
     /// creations in order, and none was in flight when the empty one was sent.
     pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: BootTime) -> bool {
-        self.heard(now);
+        self.record_activity(now);
         self.revision = self.revision.max(revision);
         let is_ours = is_refusal && self.refusals > 0;
         self.refusals -= u32::from(is_ours);
@@ -102,25 +102,25 @@ impl Heartbeat {
 
     pub(super) fn tick(&mut self, server: Server, now: BootTime) -> Action {
         let was_suspended = now > self.due.plus(MAX_TIMER_DELAY);
-        if let Some((question, asked_at)) = self.asked {
+        if let Some((check_kind, asked_at)) = self.asked {
             self.due = now.plus(TIMEOUT);
             // If this process did not run, the question may have left late, or the answer may be waiting.
-            return if was_suspended { Action::Wait } else { Action::Unanswered(question, asked_at) };
+            return if was_suspended { Action::Wait } else { Action::Unanswered(check_kind, asked_at) };
         }
         let (interval, timeout) = if server.is_etcd { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };
-        if now < self.heard_at.plus(interval) {
-            self.due = self.heard_at.plus(interval);
+        if now < self.last_activity.plus(interval) {
+            self.due = self.last_activity.plus(interval);
             return Action::Wait;
         }
-        let question = match server {
-            Server { is_etcd: false, .. } => Question::Probe,
-            Server { is_creating: true, .. } => Question::PendingCreation,
-            Server { has_watches: true, .. } if self.highest_start <= self.revision => Question::Progress,
-            Server { .. } => Question::EmptyWatch,
+        let check_kind = match server {
+            Server { is_etcd: false, .. } => CheckKind::Probe,
+            Server { is_creating: true, .. } => CheckKind::PendingCreation,
+            Server { has_watches: true, .. } if self.highest_start <= self.revision => CheckKind::Progress,
+            Server { .. } => CheckKind::EmptyWatch,
         };
-        self.refusals += u32::from(question == Question::EmptyWatch);
-        (self.asked, self.due) = (Some((question, now)), now.plus(timeout));
-        Action::Ask(question)
+        self.refusals += u32::from(check_kind == CheckKind::EmptyWatch);
+        (self.asked, self.due) = (Some((check_kind, now)), now.plus(timeout));
+        Action::Ask(check_kind)
     }
 }
 

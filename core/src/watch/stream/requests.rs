@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::OPENING;
+use super::OPEN_TIMEOUT;
 use crate::time::Deadline;
 use crate::watch::subscription::Subscription;
 
@@ -24,7 +24,7 @@ impl Requests {
         match request {
             Request::Create(id) => {
                 self.creations.push_back(id);
-                self.unanswered.push_back((Deadline::after(OPENING), id));
+                self.unanswered.push_back((Deadline::after(OPEN_TIMEOUT), id));
             }
             Request::Cancel(id) => self.cancellations.push_back(id),
         }

@@ -46,18 +46,18 @@ impl WatchIds {
 
     /// The watch that an answer belongs to. If no watch has the returned id, the creation was given up or cancelled
     /// before, so the server's watch must be cancelled. After each answer, call [`refused`](Self::refused), too.
-    pub(super) fn of_answer(&mut self, answer: &WatchResponse) -> Option<i64> {
-        match (answer.created, answer.canceled) {
-            (true, false) => self.creation_answered(answer.watch_id),
+    pub(super) fn of_response(&mut self, response: &WatchResponse) -> Option<i64> {
+        match (response.created, response.canceled) {
+            (true, false) => self.creation_answered(response.watch_id),
             (true, true) => {
                 if self.refusals.len() < self.creating.len() {
-                    self.refusals.push_back(answer.cancel_reason.clone());
+                    self.refusals.push_back(response.cancel_reason.clone());
                     self.numbered -= 1;
                 }
                 None
             }
-            (false, true) => self.created.remove(&answer.watch_id),
-            (false, false) => self.created.get(&answer.watch_id).copied(),
+            (false, true) => self.created.remove(&response.watch_id),
+            (false, false) => self.created.get(&response.watch_id).copied(),
         }
     }
 

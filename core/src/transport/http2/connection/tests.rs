@@ -1,8 +1,8 @@
-//! Establishing, losing and closing a connection. Requests and answers are tested in `messages` and `answers`.
+//! Establishing, losing and closing a connection. Requests and answers are tested in `messages` and `responses`.
 
-mod answers;
 mod messages;
 mod peer;
+mod responses;
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ async fn a_head_and_its_message_are_written_at_once_and_the_message_ends_the_req
             assert_eq!((head.stream, message.kind, &*message.bytes), (stream, DATA, &b"put"[..]));
             assert!(message.came_along, "one write for both");
             assert_eq!(message.flags & END_STREAM, END_STREAM, "no frame of its own for the end");
-            peer.answer(stream).await;
+            peer.response(stream).await;
         }
     };
     let requests = async {
@@ -49,7 +49,7 @@ async fn requests_that_find_no_connection_wait_for_the_same() {
         let mut peer = Peer::accept(&listener).await;
         for _ in 0..3 {
             let stream = peer.next(HEADERS).await.stream;
-            peer.answer(stream).await;
+            peer.response(stream).await;
         }
         assert!(timeout(SHORT, listener.accept()).await.is_err(), "one connection for all");
     };
@@ -65,11 +65,11 @@ async fn a_connection_that_was_closed_is_made_anew_and_costs_no_request() {
         let peer = async {
             let mut peer = Peer::accept(&listener).await;
             let stream = peer.next(HEADERS).await.stream;
-            peer.answer(stream).await;
+            peer.response(stream).await;
             peer
         };
-        let (peer, answer) = tokio::join!(peer, send(&connection));
-        assert_eq!(answer.unwrap().status(), 200);
+        let (peer, response) = tokio::join!(peer, send(&connection));
+        assert_eq!(response.unwrap().status(), 200);
         let (mut requests, _) = connection.ready().await.unwrap();
         drop(peer);
         // The handle reports the end only once the connection's task has noticed it.
@@ -90,11 +90,11 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         let stream = peer.next(HEADERS).await.stream;
-        peer.answer(stream).await;
+        peer.response(stream).await;
         peer
     };
-    let (mut peer, answer) = tokio::join!(peer, send(&connection));
-    assert!(answer.is_ok() && !target.avoids_pings());
+    let (mut peer, response) = tokio::join!(peer, send(&connection));
+    assert!(response.is_ok() && !target.avoids_pings());
     // The last stream, the reason ENHANCE_YOUR_CALM, and the words of a gRPC server.
     let reason = [&[0, 0, 0, 1, 0, 0, 0, 11][..], b"too_many_pings"].concat();
     peer.send(GOAWAY, 0, 0, &reason).await;
@@ -111,16 +111,16 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
 async fn a_connection_is_closed_when_nobody_has_it_any_more() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
-    let (mut peer, answer) = tokio::join!(
+    let (mut peer, response) = tokio::join!(
         async {
             let mut peer = Peer::accept(&listener).await;
             let stream = peer.next(HEADERS).await.stream;
-            peer.answer(stream).await;
+            peer.response(stream).await;
             peer
         },
         send(&connection)
     );
-    drop((answer, connection));
+    drop((response, connection));
     while peer.frame().await.is_some() {}
 }
 
@@ -172,11 +172,11 @@ async fn an_answer_that_is_complete_and_kept_causes_no_pings() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.answer(1).await;
+        peer.response(1).await;
         peer
     };
-    let (mut peer, answer) = tokio::join!(peer, send(&connection));
-    let mut kept = answer.unwrap().into_body();
+    let (mut peer, response) = tokio::join!(peer, send(&connection));
+    let mut kept = response.unwrap().into_body();
     while kept.frame().await.is_some() {}
     let pinged = timeout(5 * SHORT, peer.next(PING)).await;
     assert!(pinged.is_err(), "etcd counts it against the client");
@@ -192,10 +192,10 @@ async fn who_could_not_be_reached_is_dialled_again() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.answer(1).await;
+        peer.response(1).await;
     };
-    let ((), answer) = tokio::join!(peer, send(&connection));
-    assert_eq!(answer.unwrap().status(), 200);
+    let ((), response) = tokio::join!(peer, send(&connection));
+    assert_eq!(response.unwrap().status(), 200);
 }
 
 #[tokio::test]
@@ -212,8 +212,8 @@ async fn a_server_that_says_goodbye_finishes_what_it_took_and_the_rest_was_never
         peer.send(GOAWAY, 0, 0, &[0, 0, 0, 1, 0, 0, 0, 0]).await;
         let mut other = Peer::accept(&listener).await;
         other.next(HEADERS).await;
-        other.answer(1).await;
-        peer.answer(1).await;
+        other.response(1).await;
+        peer.response(1).await;
     };
     let later = async {
         has_first.notified().await;
@@ -235,8 +235,8 @@ async fn a_ping_that_comes_with_an_answer_is_acknowledged_with_the_next_request_
         peer.next(DATA).await;
         for stream in [1, 3] {
             let ping = encoded(PING, 0, 0, &[7; 8]);
-            let answer = encoded(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]);
-            peer.io.write_all(&[ping, answer].concat()).await.unwrap();
+            let response = encoded(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]);
+            peer.io.write_all(&[ping, response].concat()).await.unwrap();
             let ack = peer.next(PING).await;
             assert_eq!((ack.flags, ack.bytes), (ACK, vec![7; 8]));
             if stream == 1 {

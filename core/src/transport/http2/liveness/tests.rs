@@ -79,7 +79,7 @@ impl TestConnection {
         (head, bytes)
     }
 
-    async fn answer(&mut self, ping: [u8; 8]) {
+    async fn response(&mut self, ping: [u8; 8]) {
         self.peer.write_all(&[0, 0, 8, PING, 1, 0, 0, 0, 0]).await.unwrap();
         self.peer.write_all(&ping).await.unwrap();
     }
@@ -119,7 +119,7 @@ async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_answer() {
         // Deliberately not a whole number of milliseconds.
         advance(Duration::from_micros(700)).await;
         let answered = Instant::now();
-        connection.answer(ping).await;
+        connection.response(ping).await;
         ping = connection.ping().await;
         assert!(answered.elapsed() >= INTERVAL, "the third that comes early costs the connection");
     }
@@ -175,7 +175,7 @@ async fn a_process_that_was_stopped_waits_for_the_answer_once_more() {
     advance(TIMEOUT + 2 * MAX_TIMER_DELAY).await;
     tokio::task::yield_now().await;
     assert!(!connection.stopped.is_finished(), "the answer may lie in the socket");
-    connection.answer(ping).await;
+    connection.response(ping).await;
     connection.ping().await;
     connection.stopped.await.unwrap();
 }

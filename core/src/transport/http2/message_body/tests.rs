@@ -12,7 +12,7 @@ async fn a_single_message_is_handed_over_before_the_connection_has_its_turn() {
     let (ours, _theirs) = tokio::io::duplex(1 << 16);
     let (mut requests, _connection) = client::handshake(ours).await.unwrap();
     let head = Request::post("http://etcd/etcdserverpb.KV/Put").body(()).unwrap();
-    let (_answer, stream) = requests.send_request(head, false).unwrap();
+    let (_response, stream) = requests.send_request(head, false).unwrap();
     let message = Body::new(http_body_util::Full::new(Bytes::from_static(b"put")));
     let mut upload = Upload::new(message, stream);
     let handed_over = Pin::new(&mut upload).poll(&mut Context::from_waker(Waker::noop()));

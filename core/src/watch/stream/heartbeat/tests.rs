@@ -21,10 +21,10 @@ fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, BootTime) {
 fn a_stream_is_asked_after_three_seconds_of_silence_and_given_up_within_six() {
     let mut heartbeat = Heartbeat::new(at(0));
     heartbeat.answered(5, false, at(1000));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(Question::Progress), at(4000)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(CheckKind::Progress), at(4000)));
     heartbeat.answered(5, false, at(4001));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(Question::Progress), at(7001)));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Unanswered(Question::Progress, at(7001)), at(9501)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(CheckKind::Progress), at(7001)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Unanswered(CheckKind::Progress, at(7001)), at(9501)));
 }
 
 #[test]
@@ -32,17 +32,17 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
     let mut heartbeat = Heartbeat::new(at(0));
     heartbeat.creation_sent(6);
     assert!(!heartbeat.answered(5, true, at(0)), "the refusal of a real watch");
-    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Ask(Question::EmptyWatch));
+    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Ask(CheckKind::EmptyWatch));
     assert!(heartbeat.answered(6, true, at(3001)));
-    for (server, question) in [
-        (ETCD, Question::Progress),
-        (Server { is_creating: true, ..ETCD }, Question::PendingCreation),
-        (Server { has_watches: false, ..ETCD }, Question::EmptyWatch),
-        (Server { is_etcd: false, ..ETCD }, Question::Probe),
+    for (server, check_kind) in [
+        (ETCD, CheckKind::Progress),
+        (Server { is_creating: true, ..ETCD }, CheckKind::PendingCreation),
+        (Server { has_watches: false, ..ETCD }, CheckKind::EmptyWatch),
+        (Server { is_etcd: false, ..ETCD }, CheckKind::Probe),
     ] {
         let (action, now) = next(&mut heartbeat, server);
-        assert_eq!(action, Action::Ask(question));
-        heartbeat.heard(now);
+        assert_eq!(action, Action::Ask(check_kind));
+        heartbeat.record_activity(now);
     }
 }
 

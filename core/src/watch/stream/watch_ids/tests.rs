@@ -16,7 +16,7 @@ enum Server {
 
 /// What a server does with one creation.
 #[derive(Clone, Copy, Debug)]
-enum Fate {
+enum Outcome {
     Created,
     /// Refused, without naming the watch.
     Refused,
@@ -26,11 +26,11 @@ enum Fate {
     },
 }
 
-fn fate() -> impl Strategy<Value = Fate> {
+fn outcome() -> impl Strategy<Value = Outcome> {
     prop_oneof![
-        6 => Just(Fate::Created),
-        1 => Just(Fate::Refused),
-        1 => any::<bool>().prop_map(|answered_late| Fate::Silent { answered_late }),
+        6 => Just(Outcome::Created),
+        1 => Just(Outcome::Refused),
+        1 => any::<bool>().prop_map(|answered_late| Outcome::Silent { answered_late }),
     ]
 }
 
@@ -57,32 +57,32 @@ proptest! {
     #[test]
     fn answers_in_any_order_reach_their_own_watches(
         server in prop_oneof![Just(Server::Etcd), Just(Server::Proxy)],
-        fates in vec(fate(), 1..30),
+        outcomes in vec(outcome(), 1..30),
         picks in vec(any::<prop::sample::Index>(), 400),
     ) {
         let mut ids = WatchIds::default();
         let mut picks = picks.into_iter();
         let mut pick = |count: usize| picks.next().map_or(0, |pick| pick.index(count));
-        let mut unsent: VecDeque<_> = (FIRST_ID..).zip(fates).collect();
-        let (mut answers, mut late, mut numbers) = (Vec::new(), Vec::new(), 0..);
+        let mut unsent: VecDeque<_> = (FIRST_ID..).zip(outcomes).collect();
+        let (mut responses, mut late, mut numbers) = (Vec::new(), Vec::new(), 0..);
         let (mut waiting, mut ended) = (VecDeque::new(), HashSet::new());
         while !unsent.is_empty() || !waiting.is_empty() {
-            if ids.may_create() && !unsent.is_empty() && (answers.is_empty() || pick(2) == 0) {
-                let (ours, fate) = unsent.pop_front().expect("not empty");
+            if ids.may_create() && !unsent.is_empty() && (responses.is_empty() || pick(2) == 0) {
+                let (ours, outcome) = unsent.pop_front().expect("not empty");
                 ids.sent(ours);
                 waiting.push_back(ours);
                 let mut number = || if server == Server::Etcd { ours } else { numbers.next().expect("endless") };
-                match fate {
-                    Fate::Created => answers.push((number(), Some(ours))),
-                    Fate::Refused => answers.push((-1, None)),
-                    Fate::Silent { answered_late } => late.extend(Some((number(), ours)).filter(|_| answered_late)),
+                match outcome {
+                    Outcome::Created => responses.push((number(), Some(ours))),
+                    Outcome::Refused => responses.push((-1, None)),
+                    Outcome::Silent { answered_late } => late.extend(Some((number(), ours)).filter(|_| answered_late)),
                 }
-            } else if !answers.is_empty() {
-                let (number, owner) = answers.swap_remove(pick(answers.len()));
-                let seen = ids.of_answer(&if number < 0 { refusal() } else { created(number) });
+            } else if !responses.is_empty() {
+                let (number, owner) = responses.swap_remove(pick(responses.len()));
+                let seen = ids.of_response(&if number < 0 { refusal() } else { created(number) });
                 if let Some(owner) = owner.filter(|owner| waiting.contains(owner)) {
                     prop_assert_eq!(seen, Some(owner));
-                    prop_assert_eq!(ids.of_answer(&event(number)), Some(owner));
+                    prop_assert_eq!(ids.of_response(&event(number)), Some(owner));
                     prop_assert_eq!(ids.of_server(owner), Some(number));
                     waiting.retain(|id| *id != owner);
                 }
@@ -93,7 +93,7 @@ proptest! {
                 ended.insert(given_up);
                 if let Some(at) = late.iter().position(|(_, ours)| *ours == given_up) {
                     let (number, _) = late.remove(at);
-                    let seen = ids.of_answer(&created(number)).expect("it must be cancelled");
+                    let seen = ids.of_response(&created(number)).expect("it must be cancelled");
                     prop_assert!(!waiting.contains(&seen));
                     prop_assert_eq!(ids.of_server(seen), Some(number));
                 }
@@ -113,10 +113,10 @@ fn only_a_server_that_uses_our_ids_gets_several_creations_at_once() {
         ids.sent(FIRST_ID);
         assert!(!ids.may_create());
     }
-    etcd.of_answer(&created(FIRST_ID));
+    etcd.of_response(&created(FIRST_ID));
     etcd.sent(FIRST_ID + 1);
     assert!(etcd.may_create());
-    proxy.of_answer(&created(0));
+    proxy.of_response(&created(0));
     proxy.sent(FIRST_ID + 1);
     assert!(!proxy.may_create());
 }
@@ -124,10 +124,10 @@ fn only_a_server_that_uses_our_ids_gets_several_creations_at_once() {
 #[test]
 fn an_answer_that_nobody_requested_is_ignored() {
     let mut ids = WatchIds::default();
-    assert_eq!(ids.of_answer(&created(7)), None);
-    assert_eq!(ids.of_answer(&refusal()), None);
+    assert_eq!(ids.of_response(&created(7)), None);
+    assert_eq!(ids.of_response(&refusal()), None);
     assert_eq!(ids.refused(), None);
-    assert_eq!(ids.of_answer(&event(7)), None);
+    assert_eq!(ids.of_response(&event(7)), None);
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn the_late_answer_to_a_creation_that_was_given_up_is_not_taken_for_the_next_one
     ids.sent(FIRST_ID);
     ids.give_up(FIRST_ID);
     ids.sent(FIRST_ID + 1);
-    let late = ids.of_answer(&created(0)).expect("the server has a watch that must be cancelled");
+    let late = ids.of_response(&created(0)).expect("the server has a watch that must be cancelled");
     assert!(late < FIRST_ID, "no watch of ours");
-    assert_eq!(ids.of_answer(&created(1)), Some(FIRST_ID + 1));
+    assert_eq!(ids.of_response(&created(1)), Some(FIRST_ID + 1));
 }

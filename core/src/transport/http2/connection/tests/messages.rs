@@ -32,7 +32,7 @@ async fn a_message_that_was_taken_back_is_not_sent() {
             let frame = peer.frame().await.unwrap();
             assert_ne!((frame.kind, frame.stream), (DATA, 1), "the message of the first request");
             if frame.kind == DATA {
-                break peer.answer(frame.stream).await;
+                break peer.response(frame.stream).await;
             }
         }
     };
@@ -133,11 +133,11 @@ async fn what_the_server_does_not_take_yet_can_be_taken_back_however_many_begin_
         let mut peer = Peer::accept(&listener).await;
         peer.send(SETTINGS, 0, 0, &MAX_STREAMS).await;
         peer.next(HEADERS).await;
-        peer.answer(1).await;
+        peer.response(1).await;
         peer
     };
-    let (mut peer, answer) = tokio::join!(first, send(&connection));
-    drop(answer.unwrap());
+    let (mut peer, response) = tokio::join!(first, send(&connection));
+    drop(response.unwrap());
     let messages: [_; 5] = std::array::from_fn(|_| message("put"));
     let mut requests = futures_util::future::join_all(messages.iter().map(|message| connection.send(head(), message)));
     tokio::select! {
@@ -146,14 +146,14 @@ async fn what_the_server_does_not_take_yet_can_be_taken_back_however_many_begin_
     }
     assert_eq!(messages.each_ref().map(|message| message.take().is_some()), [false, false, true, true, true]);
     for stream in [3, 5] {
-        peer.answer(stream).await;
+        peer.response(stream).await;
     }
     let peer = async { while peer.frame().await.is_some() {} };
-    let answers = tokio::select! {
+    let responses = tokio::select! {
         () = peer => panic!("it goes on"),
-        answers = timeout(LONG, requests) => answers.unwrap(),
+        responses = timeout(LONG, requests) => responses.unwrap(),
     };
-    assert_eq!(answers.iter().filter(|answer| answer.is_ok()).count(), 2);
+    assert_eq!(responses.iter().filter(|response| response.is_ok()).count(), 2);
 }
 
 #[tokio::test]
@@ -169,10 +169,10 @@ async fn late_answers_to_what_was_given_up_harm_no_other_request() {
             peer.next(DATA).await;
             was_seen.notify_one();
             let given_up = peer.next(RESET).await.stream;
-            peer.answer(given_up).await;
+            peer.response(given_up).await;
         }
         let last = peer.next(DATA).await.stream;
-        peer.answer(last).await;
+        peer.response(last).await;
         peer
     };
     let requests = async {
@@ -184,8 +184,8 @@ async fn late_answers_to_what_was_given_up_harm_no_other_request() {
         }
         send(&connection).await
     };
-    let (_peer, answer) = tokio::join!(peer, requests);
-    assert!(answer.is_ok());
+    let (_peer, response) = tokio::join!(peer, requests);
+    assert!(response.is_ok());
 }
 
 #[tokio::test]
@@ -198,11 +198,11 @@ async fn an_answer_comes_to_its_end_also_when_the_connection_is_not_needed_any_m
         peer.send(HEADERS, END_HEADERS, 1, &[0x88]).await;
         peer
     };
-    let (mut peer, answer) = tokio::join!(peer, send(&connection));
+    let (mut peer, response) = tokio::join!(peer, send(&connection));
     drop(connection);
     peer.send(DATA, 0, 1, b"an").await;
     peer.send(DATA, END_STREAM, 1, b"swer").await;
-    let body = timeout(LONG, answer.unwrap().into_body().collect()).await.unwrap().unwrap();
+    let body = timeout(LONG, response.unwrap().into_body().collect()).await.unwrap().unwrap();
     assert_eq!(body.to_bytes(), "answer");
     while peer.frame().await.is_some() {}
 }
@@ -220,8 +220,8 @@ async fn a_sender_learns_that_its_stream_was_reset() {
         peer.send(RESET, 0, 1, &[0, 0, 0, 8]).await;
         peer
     };
-    let (_peer, answer) = tokio::join!(peer, timeout(LONG, connection.send(head(), &message)));
-    let _answer = answer.unwrap().unwrap();
+    let (_peer, response) = tokio::join!(peer, timeout(LONG, connection.send(head(), &message)));
+    let _response = response.unwrap().unwrap();
     timeout(LONG, sender.closed()).await.expect("what it sends now would be lost in silence");
 }
 

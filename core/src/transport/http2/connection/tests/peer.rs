@@ -56,7 +56,7 @@ impl Peer {
     }
 
     /// Sends an answer that consists only of headers with status 200.
-    pub(in crate::transport) async fn answer(&mut self, stream: u32) {
+    pub(in crate::transport) async fn response(&mut self, stream: u32) {
         self.send(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]).await;
     }
 

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use etcd_client::proto::PbKeyValue;
 
+use crate::wire::EventKv;
+
 /// A key with its value, revisions and lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyValue {
@@ -65,6 +67,19 @@ impl From<PbKeyValue> for KeyValue {
         Self {
             key: kv.key,
             value: kv.value,
+            create_revision: kv.create_revision,
+            mod_revision: kv.mod_revision,
+            version: kv.version,
+            lease: kv.lease,
+        }
+    }
+}
+
+impl From<EventKv> for KeyValue {
+    fn from(kv: EventKv) -> Self {
+        Self {
+            key: kv.key.to_vec(),
+            value: kv.value.to_vec(),
             create_revision: kv.create_revision,
             mod_revision: kv.mod_revision,
             version: kv.version,

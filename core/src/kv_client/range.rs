@@ -1,8 +1,8 @@
 //! Selects keys (one key, a prefix, an interval) and how they are read. Invalid ranges are refused before anything is
 //! sent.
 
+use super::Listing;
 use crate::error::{Error, Result};
-use crate::key_value::Listing;
 use crate::keyspace::prefix_end;
 use crate::wire::{DeleteRangeRequest, RangeRequest, SortOrder, SortTarget};
 

@@ -8,12 +8,12 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 
 use super::status::Shared;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 #[derive(Default)]
-pub(super) struct Departures(Mutex<BTreeMap<Vec<u8>, Vec<Arc<Shared>>>>);
+pub(super) struct Removals(Mutex<BTreeMap<Vec<u8>, Vec<Arc<Shared>>>>);
 
-impl Departures {
+impl Removals {
     pub(super) fn add(&self, shared: &Arc<Shared>) {
         locked(&self.0).entry(shared.key.to_vec()).or_default().push(shared.clone());
     }
@@ -33,7 +33,7 @@ impl Departures {
     }
 }
 
-impl fmt::Debug for Departures {
+impl fmt::Debug for Removals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Departures").finish_non_exhaustive()
     }

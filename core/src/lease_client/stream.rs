@@ -20,14 +20,14 @@ use futures_util::FutureExt;
 use tokio::sync::mpsc;
 
 use super::renewals::{Renewals, WINDOW};
-use super::{CLOSED, Lease};
+use super::{CLOSED, LOG, Lease};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline, jittered, sleep_until};
-use crate::transport::{KeepAlive, KeepAliveAnswer, TokenVersion, Transport};
+use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
 /// How long a connection, or a new token, may take before the next attempt.
-const OPENING: Duration = Duration::from_secs(5);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How late etcd's gRPC proxy answers the first renewal of a lease on a stream: it sends renewals twice a second.
 const PROXY_DELAY: Duration = Duration::from_millis(500);
@@ -120,7 +120,7 @@ impl Task {
             }
             let token = self.transport.token_version();
             let transport = self.transport.clone();
-            let opening = async move { transport.keep_alive(Deadline::after(OPENING)).await };
+            let opening = async move { transport.keep_alive(Deadline::after(OPEN_TIMEOUT)).await };
             let ended = match self.meanwhile(opening).await {
                 Ok(mut stream) => {
                     let ended = self.serve(&mut stream).await;
@@ -140,10 +140,10 @@ impl Task {
     /// Serves one stream until it ends, or until there is nothing left to renew.
     async fn serve(&mut self, stream: &mut KeepAlive) -> Result<()> {
         let grpc_proxy = stream.grpc_proxy();
-        let mut overtaken = pin!(later_read_answered(self.transport.clone(), self.failures));
+        let mut invalidated = pin!(later_read_answered(self.transport.clone(), self.failures));
         while !self.renewals.is_empty() {
             let is_proxy = grpc_proxy.is_cancelled();
-            self.renewals.set_answer_delay(if is_proxy { PROXY_DELAY } else { Duration::ZERO });
+            self.renewals.set_response_delay(if is_proxy { PROXY_DELAY } else { Duration::ZERO });
             let now = BootTime::now();
             self.expire(now);
             if self.renewals.is_silent(now) {
@@ -156,18 +156,18 @@ impl Task {
             }
             self.count();
             tokio::select! {
-                answer = stream.message() => {
-                    self.answered(answer?)?;
+                response = stream.message() => {
+                    self.answered(response?)?;
                     // Take the other answers that are there before sending the next renewals, which then go out together.
                     for _ in 1..WINDOW {
-                        let Some(answer) = stream.message().now_or_never() else { break };
-                        self.answered(answer?)?;
+                        let Some(response) = stream.message().now_or_never() else { break };
+                        self.answered(response?)?;
                     }
                     if is_proxy && !self.renewals.is_waiting() {
                         return Ok(());
                     }
                 }
-                () = &mut overtaken, if self.failures > 0 && self.renewals.is_waiting() && !is_proxy => {
+                () = &mut invalidated, if self.failures > 0 && self.renewals.is_waiting() && !is_proxy => {
                     return Err(give_up(stream));
                 }
                 // The next renewal is due earlier.
@@ -183,8 +183,8 @@ impl Task {
         Ok(())
     }
 
-    fn answered(&mut self, answer: Option<KeepAliveAnswer>) -> Result<()> {
-        let Some(KeepAliveAnswer { id, ttl }) = answer else {
+    fn answered(&mut self, response: Option<KeepAliveResponse>) -> Result<()> {
+        let Some(KeepAliveResponse { id, ttl }) = response else {
             let ended = Error::new(ErrorKind::Unavailable, "lease.keep_alive");
             return Err(ended.with_detail("the server ended the stream"));
         };
@@ -198,12 +198,12 @@ impl Task {
     /// Schedules the renewals in flight again. Pauses if streams in a row ended without an answer.
     async fn after(&mut self, ended: Result<()>, token: TokenVersion) {
         let Err(error) = ended else { return };
-        tracing::debug!(%error, leases = self.renewals.len(), "keep-alive stream ended");
+        tracing::debug!(target: LOG, %error, leases = self.renewals.len(), "keep-alive stream ended");
         let passing = [ErrorKind::Unavailable, ErrorKind::DeadlineExceeded, ErrorKind::Unauthenticated];
         let refused = !passing.contains(&error.kind());
         if let Some(lease) = self.renewals.stream_ended(refused) {
             let id = lease.id();
-            tracing::warn!(%error, lease = format_args!("{id:x}"), "a lease ended the stream twice and is renewed alone");
+            tracing::warn!(target: LOG, %error, lease = format_args!("{id:x}"), "a lease ended the stream twice and is renewed alone");
             (self.renew_alone)(lease);
         }
         let needs_token = error.kind() == ErrorKind::Unauthenticated;
@@ -214,9 +214,9 @@ impl Task {
         if needs_token {
             // A stream keeps the token it was opened with. The token is renewed once for the whole client.
             let transport = self.transport.clone();
-            let refresh = async move { transport.refresh_token(token, Deadline::after(OPENING)).await };
+            let refresh = async move { transport.refresh_token(token, Deadline::after(OPEN_TIMEOUT)).await };
             if let Err(error) = self.meanwhile(refresh).await {
-                tracing::debug!(%error, "token refresh for keep-alives failed");
+                tracing::debug!(target: LOG, %error, "token refresh for keep-alives failed");
                 self.last_failure = Some(error);
             }
         }
@@ -255,7 +255,7 @@ impl Task {
             let cause = self.transport.why_unavailable().or_else(|| self.last_failure.as_ref().map(Error::to_string));
             let cause =
                 cause.unwrap_or_else(|| "no renewal has failed: etcd is slow, or this process did not run".to_owned());
-            tracing::warn!(leases, cause, "leases have expired because they could not be renewed");
+            tracing::warn!(target: LOG, leases, cause, "leases have expired because they could not be renewed");
         }
         self.transport.monitor().metrics().renewals_overdue(self.renewals.take_overdue());
     }
@@ -298,9 +298,9 @@ async fn later_read_answered(transport: Transport, failures: u32) {
     let mut reads = fastrand::u8(1..=2);
     tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
     while reads > 0 {
-        match Box::pin(transport.is_answering(Deadline::after(OPENING))).await {
+        match Box::pin(transport.is_answering(Deadline::after(OPEN_TIMEOUT))).await {
             true => reads -= 1,
-            false => tokio::time::sleep(OPENING).await,
+            false => tokio::time::sleep(OPEN_TIMEOUT).await,
         }
     }
 }

@@ -46,15 +46,15 @@ async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> 
         }
         peer
     };
-    let answer = async { unframed(send(&connection).await.unwrap(), MAX, || heard.set(heard.get() + 1)).await };
-    (tokio::join!(answer, peer).0, heard.get())
+    let response = async { unframed(send(&connection).await.unwrap(), MAX, || heard.set(heard.get() + 1)).await };
+    (tokio::join!(response, peer).0, heard.get())
 }
 
 #[tokio::test]
 async fn an_answer_may_come_in_any_pieces_and_each_is_heard() {
     for pieces in [&[&[0, 0, 0, 0, 3, 1, 2, 3][..]][..], &[&[0, 0], &[0, 0, 3, 1], &[2, 3]]] {
-        let (answer, heard) = answered_under(&[STATUS_200], pieces, OK).await;
-        assert_eq!((&answer.unwrap()[..], heard), (&[1, 2, 3][..], pieces.len() as u32 + 1), "and the end");
+        let (response, heard) = answered_under(&[STATUS_200], pieces, OK).await;
+        assert_eq!((&response.unwrap()[..], heard), (&[1, 2, 3][..], pieces.len() as u32 + 1), "and the end");
     }
     assert!(answered(&[&[0; 5]], OK).await.unwrap().is_empty());
 }
@@ -119,8 +119,8 @@ async fn after_the_head_of_an_answer_nothing_says_that_the_request_was_not_taken
         peer.send(GOAWAY, 0, 0, &[0; 8]).await;
         peer
     };
-    let answer = async { unframed(send(&connection).await.unwrap(), MAX, || {}).await };
-    let status = tokio::join!(answer, peer).0.unwrap_err();
+    let response = async { unframed(send(&connection).await.unwrap(), MAX, || {}).await };
+    let status = tokio::join!(response, peer).0.unwrap_err();
     assert_eq!(error_class::class(&status).outcome, SendOutcome::Unknown, "{status}");
 }
 

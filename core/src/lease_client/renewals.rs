@@ -17,7 +17,7 @@ use crate::time::{BootTime, jittered};
 pub(super) const WINDOW: usize = 32;
 
 /// After a lease has caused this many streams to end, it gets a stream of its own.
-const STRIKES: u8 = 2;
+const MAX_STREAM_FAILURES: u8 = 2;
 
 #[derive(Debug)]
 struct Entry {
@@ -25,7 +25,7 @@ struct Entry {
     /// When the renewal becomes overdue or, if it is, when the lease expires. NEVER after that.
     deadline: BootTime,
     renewal: Renewal,
-    strikes: u8,
+    stream_failures: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,11 +61,11 @@ pub(super) struct Renewals {
     deadlines: BTreeSet<(BootTime, i64)>,
     /// In the order of sending, which is also the order of the answers.
     in_flight: VecDeque<i64>,
-    last_answer: Option<BootTime>,
+    last_response: Option<BootTime>,
     /// The number of streams in a row that ended without an answer.
-    fruitless: u32,
+    unanswered_streams: u32,
     /// How late the answers normally are.
-    answer_delay: Duration,
+    response_delay: Duration,
     /// How many renewals became overdue.
     overdue: u64,
 }
@@ -89,8 +89,8 @@ impl Renewals {
         std::mem::take(&mut self.overdue)
     }
 
-    pub(super) fn set_answer_delay(&mut self, delay: Duration) {
-        self.answer_delay = delay;
+    pub(super) fn set_response_delay(&mut self, delay: Duration) {
+        self.response_delay = delay;
     }
 
     pub(super) fn add(&mut self, lease: Lease) {
@@ -99,7 +99,7 @@ impl Renewals {
         let deadline = lease.suspect_from();
         self.later.insert((due, id));
         self.deadlines.insert((deadline, id));
-        self.entries.insert(id, Entry { lease, deadline, renewal: Renewal::DueAt(due), strikes: 0 });
+        self.entries.insert(id, Entry { lease, deadline, renewal: Renewal::DueAt(due), stream_failures: 0 });
     }
 
     pub(super) fn remove(&mut self, id: i64) -> Option<Lease> {
@@ -143,7 +143,7 @@ impl Renewals {
     /// The lease to renew now, whose renewal then counts as in flight. None if the window is full or nothing is due.
     pub(super) fn next_to_send(&mut self, now: BootTime) -> Option<i64> {
         while let Some(&(at, id)) = self.later.first()
-            && at <= now.plus(self.answer_delay)
+            && at <= now.plus(self.response_delay)
         {
             self.later.pop_first();
             self.make_due(id);
@@ -155,7 +155,7 @@ impl Renewals {
         self.in_flight.push_back(id);
         if self.in_flight.len() == 1 {
             // Silence is measured from here, not from an answer that came long ago.
-            self.last_answer = Some(now);
+            self.last_response = Some(now);
         }
         if let Some(entry) = self.entries.get_mut(&id) {
             entry.renewal = Renewal::InFlight(now);
@@ -165,8 +165,8 @@ impl Renewals {
 
     /// Records an answer: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
     pub(super) fn answered(&mut self, id: i64, ttl: i64, now: BootTime) -> Answer {
-        self.last_answer = Some(now);
-        self.fruitless = 0;
+        self.last_response = Some(now);
+        self.unanswered_streams = 0;
         let Some(entry) = self.entries.get_mut(&id) else { return Answer::Stray };
         let Renewal::InFlight(sent) = entry.renewal else { return Answer::Stray };
         let is_confirmed = ttl > 0 && entry.lease.confirm(Ttl::granted(ttl), sent, now);
@@ -183,7 +183,7 @@ impl Renewals {
             return Answer::Late;
         }
         self.deadlines.remove(&(entry.deadline, id));
-        entry.strikes = 0;
+        entry.stream_failures = 0;
         entry.deadline = entry.lease.suspect_from();
         self.deadlines.insert((entry.deadline, id));
         // Measured from when the renewal was sent, so that a slow answer does not delay the next renewal.
@@ -209,12 +209,16 @@ impl Renewals {
         for id in std::mem::take(&mut self.in_flight) {
             self.make_due(id);
         }
-        self.last_answer = None;
-        self.fruitless = self.fruitless.saturating_add(1);
+        self.last_response = None;
+        self.unanswered_streams = self.unanswered_streams.saturating_add(1);
         let entry = self.entries.get_mut(&culprit?)?;
-        entry.strikes = entry.strikes.saturating_add(1);
+        entry.stream_failures = entry.stream_failures.saturating_add(1);
         // The only lease on a stream affects no other lease.
-        if entry.strikes >= STRIKES && self.entries.len() > 1 { self.remove(culprit?) } else { None }
+        if entry.stream_failures >= MAX_STREAM_FAILURES && self.entries.len() > 1 {
+            self.remove(culprit?)
+        } else {
+            None
+        }
     }
 
     /// When the stream counts as silent: a renewal is in flight and no answer came for a sixth of the shortest TTL.
@@ -223,8 +227,8 @@ impl Renewals {
     fn silent_at(&self) -> Option<BootTime> {
         let shortest = self.in_flight.iter().filter_map(|id| self.entries.get(id)).map(|entry| entry.lease.ttl()).min();
         let timeout = (shortest? / 6).clamp(Duration::from_millis(300), Duration::from_secs(2));
-        let timeout = timeout * (1 << self.fruitless.min(3));
-        Some(self.last_answer?.plus(timeout + self.answer_delay))
+        let timeout = timeout * (1 << self.unanswered_streams.min(3));
+        Some(self.last_response?.plus(timeout + self.response_delay))
     }
 
     pub(super) fn is_silent(&self, now: BootTime) -> bool {
@@ -239,7 +243,7 @@ impl Renewals {
     /// When the next action is due if no answer arrives.
     pub(super) fn wake_at(&self) -> Option<BootTime> {
         let due = match self.due.is_empty() {
-            true => self.later.first().map(|(at, _)| at.minus(self.answer_delay)),
+            true => self.later.first().map(|(at, _)| at.minus(self.response_delay)),
             false => Some(BootTime::ZERO),
         };
         let due = due.filter(|_| self.in_flight.len() < WINDOW);

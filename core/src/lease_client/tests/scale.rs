@@ -6,7 +6,7 @@ use futures_util::stream::{self, StreamExt};
 use gocore_etcd_tests::{Cluster, ClusterOptions, eventually};
 use tokio::runtime::Handle;
 
-use super::leases::LEASES_PER_STREAM;
+use super::grants::LEASES_PER_STREAM;
 use super::*;
 use crate::client_config::ClientConfig;
 use crate::keyspace::Keyspace;
@@ -28,7 +28,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     let before = alive();
     let transport = Transport::connect(&config, &Keyspace::new(""), &tasks).await.expect("connect");
     let kv_client = KvClient::new(transport, tasks.clone(), config.request_timeout).named("test");
-    let leases = Leases::new(kv_client.clone(), tasks.clone());
+    let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
     let ttl = Ttl::new("test", TTL, TTL).expect("valid");
 
     let grants = (0..LEASES).map(|_| leases.grant(&kv_client, ttl, Purpose::Exclusion));

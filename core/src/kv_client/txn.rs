@@ -3,9 +3,9 @@
 //! Plain values without I/O. Invalid ones are refused before anything is sent. [`crate::kv::Kv`] executes transactions,
 //! and its module describes their cost.
 
+use super::range::check_end;
+use super::{KeyValue, Range, check_key, check_lease};
 use crate::error::Result;
-use crate::key_value::KeyValue;
-use crate::range::{Range, check_end, check_key, check_lease};
 use crate::wire::{self, CompareResult, Compared, Operation, PutRequest, RequestOp, TxnRequest};
 
 /// The operator of a comparison.

@@ -1,4 +1,4 @@
-//! Locks a mutex.
+//! Helpers for `std::sync`. The distributed lock is in `lock.rs`.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::lease::Purpose;
+use crate::lease_client::Purpose;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -23,7 +23,7 @@ fn a_renewal_is_due_at_about_a_third_of_the_ttl() {
 fn where_answers_are_late_renewals_are_early_and_silence_is_noticed_later() {
     let start = BootTime::now();
     let mut renewals = Renewals::default();
-    renewals.set_answer_delay(4 * SECOND);
+    renewals.set_response_delay(4 * SECOND);
     renewals.add(lease(1, 30, start));
     assert_eq!(renewals.next_to_send(start.plus(4 * SECOND)), None);
     assert!(renewals.wake_at().unwrap() <= start.plus(8 * SECOND));
@@ -133,7 +133,7 @@ fn patience_grows_with_streams_that_bring_no_answer() {
     assert_eq!(silent_after(&mut renewals), first * 4);
     renewals.next_to_send(now);
     renewals.answered(1, 2, now);
-    assert_eq!(renewals.fruitless, 0);
+    assert_eq!(renewals.unanswered_streams, 0);
 }
 
 #[test]
@@ -164,8 +164,8 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
         assert!(renewals.expired(now).is_empty() && !lease.is_held());
         assert_eq!((renewals.len(), renewals.next_deadline()), (1, None), "it is still renewed");
         assert_eq!(renewals.next_to_send(now), Some(1));
-        let answer = renewals.answered(1, if exists { 10 } else { 0 }, now);
-        assert_eq!(answer, if exists { Answer::Renewed } else { Answer::Gone });
+        let response = renewals.answered(1, if exists { 10 } else { 0 }, now);
+        assert_eq!(response, if exists { Answer::Renewed } else { Answer::Gone });
         assert_eq!((lease.is_held(), lease.why_lost()), (exists, (!exists).then_some(UNKNOWN)));
     }
 }

@@ -9,10 +9,10 @@ use tokio::sync::mpsc;
 use super::random_id::random_id;
 use super::renewable::Renewable;
 use super::stream::{Command, Task};
-use super::{CLOSED, Lease, Purpose, Ttl, UNKNOWN};
+use super::{CLOSED, LOG, Lease, Purpose, Ttl, UNKNOWN};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::{Backoff, BootTime};
 use crate::transport::CallKind;
@@ -31,7 +31,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// The leases of one client. Clones share them.
 #[derive(Clone, Debug)]
-pub(crate) struct Leases(Arc<Inner>);
+pub(crate) struct LeaseClient(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -61,15 +61,15 @@ impl Stream {
     }
 }
 
-impl Leases {
+impl LeaseClient {
     pub(crate) fn new(kv_client: KvClient, tasks: Tasks) -> Self {
         Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewable: Renewable::default() }))
     }
 
-    /// Grants a lease and keeps it alive until [`Leases::end`] is called or the lease is lost.
+    /// Grants a lease and keeps it alive until [`LeaseClient::end`] is called or the lease is lost.
     ///
     /// # Cancel safety
-    /// As [`Leases::grant_unrenewed`].
+    /// As [`LeaseClient::grant_unrenewed`].
     pub(crate) async fn grant(&self, kv_client: &KvClient, ttl: Ttl, purpose: Purpose) -> Result<Lease> {
         self.0.renewable.check(kv_client).await?;
         let lease = self.grant_unrenewed(kv_client, ttl, purpose).await?;
@@ -103,7 +103,7 @@ impl Leases {
         let mut abandoned = Abandoned { leases: self, id, ttl, may_exist: AtomicBool::new(false) };
         let sent = BootTime::now();
         let request = LeaseGrantRequest { ttl: ttl.seconds(), id };
-        let granted = kv_client.ask_observed(&request, &[], CallKind::Repeatable, &abandoned.may_exist).await;
+        let granted = kv_client.call_observed(&request, &[], CallKind::Repeatable, &abandoned.may_exist).await;
         // If the id already existed, the lease may belong to another client and must not be revoked.
         let is_unknown =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);
@@ -165,7 +165,7 @@ impl Leases {
         }
     }
 
-    /// As [`Leases::end`], in a task that also runs while the client closes.
+    /// As [`LeaseClient::end`], in a task that also runs while the client closes.
     pub(crate) fn end_in_background(&self, lease: Lease, why: &'static str) {
         let leases = self.clone();
         self.0.tasks.spawn_cleanup(async move { leases.end(&lease, why).await });
@@ -178,7 +178,7 @@ impl Leases {
         let expired = BootTime::now().plus(ttl);
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         while let Err(error) = self.0.tasks.limit(awaited).run(revoke_once(&kv_client, id)).await {
-            tracing::debug!(%error, lease = format_args!("{id:x}"), "revoke failed");
+            tracing::debug!(target: LOG, %error, lease = format_args!("{id:x}"), "revoke failed");
             if error.is_retryable() {
                 continue; // the limit has paused
             }
@@ -192,7 +192,7 @@ impl Leases {
 
 /// Revokes a lease. No error if it does not exist, because an earlier copy of the request may have revoked it.
 pub(crate) async fn revoke_once(kv_client: &KvClient, id: i64) -> Result<()> {
-    match kv_client.ask(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await {
+    match kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await {
         Ok(_) => Ok(()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
@@ -201,7 +201,7 @@ pub(crate) async fn revoke_once(kv_client: &KvClient, id: i64) -> Result<()> {
 
 /// Revokes a lease whose grant was abandoned but may still be applied.
 struct Abandoned<'a> {
-    leases: &'a Leases,
+    leases: &'a LeaseClient,
     id: i64,
     ttl: Ttl,
     /// Whether the grant may have reached a server. Also right if its future was dropped.

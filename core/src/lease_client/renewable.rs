@@ -18,7 +18,7 @@ use crate::wire::{LeaseGrantRequest, LeaseRevokeRequest, MemberListRequest};
 const TRIAL_TTL: i64 = 10;
 
 /// How long the answer to its renewal may take. The proxy sends renewals twice a second.
-const TRIAL_LIMIT: Duration = Duration::from_secs(3);
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Whether the leases of this client can be renewed, once that is known.
 #[derive(Debug, Default)]
@@ -43,7 +43,7 @@ impl Renewable {
 }
 
 async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
-    match kv_client.ask(&MemberListRequest { linearizable: false }, &[], CallKind::Read).await {
+    match kv_client.call(&MemberListRequest { linearizable: false }, &[], CallKind::Read).await {
         // The proxy answers this itself, without naming a cluster.
         Ok(list) if list.header.as_ref().is_none_or(|header| header.cluster_id == 0) => {}
         Err(error) if error.is_retryable() => return Err(error),
@@ -51,15 +51,15 @@ async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
         Ok(_) | Err(_) => return Ok(true),
     }
     let id = random_id(kv_client.op())?;
-    kv_client.ask(&LeaseGrantRequest { ttl: TRIAL_TTL, id }, &[], CallKind::Repeatable).await?;
-    let deadline = Deadline::after(TRIAL_LIMIT);
+    kv_client.call(&LeaseGrantRequest { ttl: TRIAL_TTL, id }, &[], CallKind::Repeatable).await?;
+    let deadline = Deadline::after(TRIAL_TIMEOUT);
     let renewal = async {
         let mut stream = kv_client.transport().keep_alive(deadline).await?;
         stream.requests.try_send(id).unwrap_or_default();
         stream.message().await
     };
-    let is_renewed = matches!(deadline.limit(renewal).await, Ok(Ok(Some(answer))) if answer.ttl > 0);
-    let revoked = kv_client.ask(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await;
+    let is_renewed = matches!(deadline.limit(renewal).await, Ok(Ok(Some(response))) if response.ttl > 0);
+    let revoked = kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await;
     // If etcd does not answer this either, the trial has shown nothing.
     if is_renewed { Ok(true) } else { revoked.map(|_| false) }
 }

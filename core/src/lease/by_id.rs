@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease::{Purpose, Ttl, revoke_once};
+use crate::lease_client::{Purpose, Ttl, revoke_once};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
 use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
@@ -88,7 +88,7 @@ impl Leases {
             return Err(Error::invalid(OP, "ttl", "must be above 0"));
         }
         let (ttl, kv_client) = (Ttl::new(OP, ttl, ttl)?, self.kv_client.clone().named(OP));
-        Ok(self.client.renewed_leases().grant_unrenewed(&kv_client, ttl, Purpose::Own).await?.id())
+        Ok(self.client.lease_client().grant_unrenewed(&kv_client, ttl, Purpose::Own).await?.id())
     }
 
     /// Renews a lease, so that its whole TTL begins again. Returns that TTL.
@@ -106,7 +106,7 @@ impl Leases {
         check_id(OP, id)?;
         let kv_client = self.kv_client.clone().named(OP);
         let sent = AtomicBool::new(false);
-        let ttl = kv_client.pass(&sent, true, renew(&kv_client, id, &sent)).await?;
+        let ttl = kv_client.unless_closing(&sent, true, renew(&kv_client, id, &sent)).await?;
         match u64::try_from(ttl) {
             Ok(ttl @ 1..) => Ok(Duration::from_secs(ttl)),
             _ => Err(Error::new(ErrorKind::NotFound, OP).with_detail(format!("there is no lease {id:x}"))),
@@ -127,14 +127,14 @@ impl Leases {
         const OP: &str = "leases.time_to_live";
         check_id(OP, id)?;
         let kv_client = self.kv_client.clone().named(OP);
-        let answer = kv_client.ask(&LeaseTimeToLiveRequest { id, keys }, &[], CallKind::Read).await?;
+        let response = kv_client.call(&LeaseTimeToLiveRequest { id, keys }, &[], CallKind::Read).await?;
         let seconds = |ttl: i64| Duration::from_secs(u64::try_from(ttl).unwrap_or(0));
         // For a lease that does not exist, etcd answers with a TTL of -1 and no granted TTL.
-        let exists = answer.granted_ttl > 0;
+        let exists = response.granted_ttl > 0;
         Ok(exists.then(|| LeaseInfo {
-            ttl: seconds(answer.ttl),
-            granted_ttl: seconds(answer.granted_ttl),
-            keys: answer.keys,
+            ttl: seconds(response.ttl),
+            granted_ttl: seconds(response.granted_ttl),
+            keys: response.keys,
         }))
     }
 
@@ -151,8 +151,8 @@ impl Leases {
     /// Safe.
     pub async fn list(&self) -> Result<Vec<i64>> {
         let kv_client = self.kv_client.clone().named("leases.list");
-        let answer = kv_client.ask(&LeaseLeasesRequest {}, &[], CallKind::Read).await?;
-        let mut ids: Vec<_> = answer.leases.iter().map(|lease| lease.id).collect();
+        let response = kv_client.call(&LeaseLeasesRequest {}, &[], CallKind::Read).await?;
+        let mut ids: Vec<_> = response.leases.iter().map(|lease| lease.id).collect();
         ids.sort_unstable();
         Ok(ids)
     }
@@ -221,7 +221,7 @@ async fn renew_once(kv_client: &KvClient, id: i64, deadline: Deadline, sent: &At
     // The queue of a new stream is empty. If the stream has failed already, reading from it reports that.
     stream.requests.try_send(id).unwrap_or_default();
     match stream.message().await? {
-        Some(answer) => Ok(answer.ttl),
+        Some(response) => Ok(response.ttl),
         None => {
             let ended = Error::new(ErrorKind::Unavailable, kv_client.op());
             Err(ended.with_detail("the server ended the stream"))

@@ -1,0 +1,107 @@
+//! Keys that live as long as their program, in a layout of the user's own. They are kept in etcd by the same code as
+//! registered instances.
+
+use std::time::Duration;
+
+use super::Kv;
+use crate::error::Result;
+use crate::kv_client::check_key;
+use crate::lease_client::Ttl;
+use crate::publication::{Publication, checked_value};
+use crate::publisher::{Plan, Subject};
+
+const OP: &str = "kv.publish";
+
+const DEFAULT_TTL: Duration = Duration::from_secs(15);
+
+/// Options for [`Kv::publish_with`]. The default is what [`Kv::publish`] does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PublishOptions {
+    exclusive: bool,
+    background: bool,
+}
+
+impl PublishOptions {
+    /// The default options.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Whether to refuse a key that exists already, with AlreadyExists, instead of replacing it.
+    pub fn exclusive(mut self, exclusive: bool) -> Self {
+        self.exclusive = exclusive;
+        self
+    }
+
+    /// Whether to return at once. The key is then written as soon as etcd answers, and the state is `Recovering` until
+    /// then. If it is exclusive and the key exists, the state becomes `Conflict`.
+    pub fn background(mut self, background: bool) -> Self {
+        self.background = background;
+        self
+    }
+}
+
+impl Kv {
+    /// Writes a key that stays in etcd as long as this program lives, or until [`Publication::unpublish`].
+    ///
+    /// - `key`: the full key. If it exists, it is replaced.
+    /// - `value`: at most 1 MiB.
+    /// - `ttl`: how long after this process dies or loses its network others still see the key. 0 is the default of 15 s;
+    ///   anything else is rounded up to whole seconds, and what the server grants counts.
+    ///
+    /// If the key disappears (an outage longer than the TTL, a revoked lease, a delete), or is overwritten without a lease,
+    /// it is written again with the newest value as soon as etcd answers. If another process writes it under a lease, that
+    /// process keeps it, and the state becomes `Conflict`.
+    ///
+    /// 2 requests, 2 proposals. [`Kv::with_timeout`] limits the whole call.
+    ///
+    /// # Errors
+    /// InvalidArgument for `key`, `value` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
+    /// PermissionDenied unless the user may read and write the key. Closed. After an error, whatever was written is removed
+    /// in the background, at the latest when its lease ends.
+    ///
+    /// # Cancel safety
+    /// Safe: when the future is dropped, the key is removed in the background.
+    pub async fn publish(
+        &self,
+        key: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        ttl: Duration,
+    ) -> Result<Publication> {
+        self.publish_with(key, value, ttl, PublishOptions::new()).await
+    }
+
+    /// [`Kv::publish`] with options.
+    ///
+    /// # Errors
+    /// Those of [`Kv::publish`]; AlreadyExists if it is exclusive and the key exists.
+    ///
+    /// # Cancel safety
+    /// That of [`Kv::publish`].
+    pub async fn publish_with(
+        &self,
+        key: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        ttl: Duration,
+        options: PublishOptions,
+    ) -> Result<Publication> {
+        self.publishing(key.into(), value.into(), ttl, options)?.await
+    }
+
+    /// [`Kv::publish_with`] in two steps: the arguments are checked before it returns, and the future sends the requests.
+    pub(crate) fn publishing(
+        &self,
+        key: Vec<u8>,
+        value: Vec<u8>,
+        ttl: Duration,
+        PublishOptions { exclusive, background }: PublishOptions,
+    ) -> Result<impl Future<Output = Result<Publication>> + Send + 'static + use<>> {
+        check_key(OP, &key)?;
+        let (value, ttl) = (checked_value(OP, value)?, Ttl::new(OP, ttl, DEFAULT_TTL)?);
+        self.client.check_open(OP)?;
+        let plan = Plan { subject: Subject::Key, key, value, ttl, exclusive, background, is_checked: false };
+        let (client, timeout) = (self.client.clone(), self.kv_client.request_timeout());
+        Ok(Box::pin(async move { Publication::start(client, plan).established(Some(timeout)).await }))
+    }
+}

@@ -1,0 +1,131 @@
+//! The handle of a key that a [`Publisher`] keeps in etcd. `kv.publish` returns it, and a registration contains one.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::client::Client;
+use crate::error::{Error, Result, printable};
+use crate::publisher::{Plan, Publisher, RegistrationChanges, RegistrationState, Stored};
+
+/// A value that etcd refuses would keep the key from coming back after an outage. etcd's default limit is 1.5 MiB.
+const MAX_VALUE: usize = 1 << 20;
+
+pub(crate) fn checked_value(op: &'static str, value: Vec<u8>) -> Result<Vec<u8>> {
+    match value.len() {
+        0..=MAX_VALUE => Ok(value),
+        len => Err(Error::invalid(op, "value", format!("has {len} bytes, more than 1 MiB"))),
+    }
+}
+
+/// A published key. It stays in etcd until it is unpublished or dropped, or its client is closed.
+///
+/// Dropping it removes the key in the background. A program that exits right afterwards must close its client first.
+pub struct Publication {
+    publisher: Publisher,
+    /// Keeps the client alive.
+    _client: Client,
+}
+
+impl Publication {
+    /// Starts to publish in the background.
+    pub(crate) fn start(client: Client, plan: Plan) -> Self {
+        Self { publisher: client.publishers().start(plan), _client: client }
+    }
+
+    /// See [`Publisher::established`]. If the future is dropped, so is the publication, which removes what was written.
+    pub(crate) async fn established(self, timeout: Option<Duration>) -> Result<Self> {
+        self.publisher.established(timeout).await?;
+        Ok(self)
+    }
+
+    pub(crate) fn publisher(&self) -> &Publisher {
+        &self.publisher
+    }
+
+    /// The key.
+    pub fn key(&self) -> &[u8] {
+        self.publisher.key()
+    }
+
+    /// The id of the key's current lease. It changes with each restoration, and is 0 before the first write.
+    pub fn lease_id(&self) -> i64 {
+        self.publisher.lease_id()
+    }
+
+    /// The current state, as that of a registration. It is `Registered` while the key is in etcd.
+    pub fn state(&self) -> RegistrationState {
+        self.publisher.state()
+    }
+
+    /// The changes of the state. Any number of listeners may have their own.
+    pub fn changes(&self) -> RegistrationChanges {
+        self.publisher.changes()
+    }
+
+    /// Changes the value. The lease stays the same. 1 request, 1 proposal; none if the value is the same.
+    ///
+    /// # Errors
+    /// InvalidArgument for `value`; nothing changes. DeadlineExceeded when etcd is unavailable: the value is kept and
+    /// written as soon as etcd answers. Conflict when another process has taken over the key. Closed after
+    /// [`unpublish`](Publication::unpublish).
+    ///
+    /// # Cancel safety
+    /// Once the future was polled, the value is kept and written in the background.
+    pub async fn update(&self, value: impl Into<Vec<u8>>) -> Result<()> {
+        self.updating(value.into())?.await
+    }
+
+    /// [`Publication::update`] in two steps: the change counts when it returns; the future waits until etcd has it.
+    pub(crate) fn updating(&self, value: Vec<u8>) -> Result<Stored> {
+        const OP: &str = "publication.update";
+        self.publisher.update(OP, |_| checked_value(OP, value))
+    }
+
+    /// Deletes the key until [`Publication::resume`], and keeps its lease. The state becomes `Paused`. 1 request, 1
+    /// proposal.
+    ///
+    /// # Errors
+    /// Those of [`Publication::update`].
+    ///
+    /// # Cancel safety
+    /// Once the future was polled, the key is deleted in the background.
+    pub async fn pause(&self) -> Result<()> {
+        self.pausing(true).await
+    }
+
+    /// Ends the effect of [`Publication::pause`]. 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// Those of [`Publication::update`]. If another process has written the key meanwhile, it keeps it.
+    ///
+    /// # Cancel safety
+    /// Once the future was polled, the key is written in the background.
+    pub async fn resume(&self) -> Result<()> {
+        self.pausing(false).await
+    }
+
+    /// [`Publication::pause`] or [`Publication::resume`] in two steps, as [`Publication::updating`].
+    pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
+        self.publisher.pause(is_paused)
+    }
+
+    /// Removes the key by revoking its lease. The state becomes `Deregistered`. A later call returns the result of the
+    /// first. 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// DeadlineExceeded, within the client's request timeout, when etcd is unavailable: the removal continues in the
+    /// background, and the lease ends by itself after its TTL.
+    ///
+    /// # Cancel safety
+    /// Once the future was polled, the removal continues in the background, and another call waits for it.
+    pub async fn unpublish(&self) -> Result<()> {
+        self.publisher.remove().await
+    }
+}
+
+impl fmt::Debug for Publication {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut publication = f.debug_struct("Publication");
+        publication.field("key", &printable(self.key())).field("state", &self.state()).finish_non_exhaustive()
+    }
+}

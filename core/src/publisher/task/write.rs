@@ -1,0 +1,171 @@
+//! The requests of a publisher's task: writing the key under a lease, and deleting it while it is paused.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Task, address_of};
+use crate::error::{ErrorKind, Result};
+use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_TIMEOUT};
+use crate::lease_client::{Lease, Purpose, UNKNOWN};
+use crate::publisher::ownership::{Found, Precondition};
+use crate::publisher::status::{LOG, RegistrationState};
+use crate::time::Deadline;
+use crate::transport::CallKind;
+use crate::watch::Watch;
+
+impl Task {
+    /// For a request that may take this long.
+    fn kv_client(&self, timeout: Duration) -> KvClient {
+        self.shared.kv_client.clone().until(Deadline::after(timeout))
+    }
+
+    /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration begins paused and
+    /// another process has the key, returns its value.
+    async fn withdraw(&mut self, version: u64) -> Result<Option<Vec<u8>>> {
+        let shared = self.shared.clone();
+        let key = &*shared.key;
+        // The request also shows whether etcd is available and permits writing the key.
+        while self.ownership.may_exist() || self.caller_awaits_result {
+            let unchanged = match self.ownership.precondition() {
+                Precondition::At(revision) => Compare::mod_revision(key, Cmp::Equal, revision),
+                Precondition::Absent | Precondition::Anything => Compare::absent(key),
+            };
+            let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
+            let kv_client = self.kv_client(shared.kv_client.request_timeout());
+            // A late copy finds another revision of the key, and changes nothing.
+            let result = kv_client.commit(txn, CallKind::Repeatable).await?;
+            // If it has succeeded, there is none.
+            let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
+            if std::mem::take(&mut self.caller_awaits_result)
+                && let Some(other) = found.as_ref().filter(|found| self.exclusive && !self.ownership.is_ours(found))
+            {
+                return Ok(Some(other.value.clone()));
+            }
+            self.ownership.withdrawn(found.as_ref(), result.revision);
+            // A write whose answer was lost may still arrive.
+            self.watch.get_or_insert_with(|| self.watches.changes_after(key, result.revision));
+        }
+        self.end_earlier_leases();
+        self.shared.change(|status| status.set_withdrawn(version));
+        Ok(None)
+    }
+
+    /// Writes the newest value under the current lease, or a new one. If another process has registered the id,
+    /// returns the value of its instance.
+    pub(super) async fn write(&mut self) -> Result<Option<Vec<u8>>> {
+        let mut has_lost_lease = false;
+        loop {
+            let wanted = self.shared.status().newest();
+            if let (None, version) = wanted {
+                return self.withdraw(version).await;
+            }
+            let lease = self.held_lease().await?;
+            let (Some(value), version) = self.shared.status().newest() else { continue };
+            let timeout = self.shared.kv_client.request_timeout();
+            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_TIMEOUT) };
+            let kv_client = self.kv_client(timeout);
+            let txn = self.writing(&value, lease.id());
+            let written = kv_client.commit_observed(txn, CallKind::Write, &self.shared.was_sent).await;
+            let revision = match written {
+                Ok(result) => {
+                    let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
+                    if result.succeeded {
+                        self.warn_of_replaced(found.as_ref());
+                        result.revision
+                    } else {
+                        match self.ownership.refused(found.clone(), &value, lease.id()) {
+                            Found::Ours(revision) => revision,
+                            Found::Outdated => {
+                                self.warn_of_replaced(found.as_ref());
+                                continue;
+                            }
+                            Found::Taken(other) => return Ok(Some(other)),
+                        }
+                    }
+                }
+                // The lease has ended without our knowledge, for example because it was revoked.
+                Err(error) if error.kind() == ErrorKind::NotFound => {
+                    lease.lose(UNKNOWN);
+                    if std::mem::replace(&mut has_lost_lease, true) {
+                        // etcd is so slow that new leases expire.
+                        return Err(error.with_retryable(true));
+                    }
+                    continue;
+                }
+                Err(error) => {
+                    if error.maybe_applied() {
+                        self.ownership.lost_response();
+                    }
+                    return Err(error);
+                }
+            };
+            self.stored(revision, value, version);
+            return Ok(None);
+        }
+    }
+
+    /// The transaction that writes the value, unless somebody else has written the key since it was last seen.
+    fn writing(&self, value: &[u8], lease: i64) -> Txn {
+        let key = &*self.shared.key;
+        let put = Txn::new().then(Op::put_under(key, value, lease));
+        match self.ownership.precondition() {
+            Precondition::Anything => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
+            Precondition::Absent => put.when(Compare::absent(key)).otherwise(Op::get(key)),
+            Precondition::At(revision) => {
+                put.when(Compare::mod_revision(key, Cmp::Equal, revision)).otherwise(Op::get(key))
+            }
+        }
+    }
+
+    fn stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
+        self.ownership.stored(revision, value);
+        self.caller_awaits_result = false;
+        // After an outage, the watch would begin with a snapshot, which may be older than this write.
+        if self.watch.as_ref().is_none_or(Watch::needs_snapshot) {
+            self.watch = Some(self.watches.changes_after(&self.shared.key, revision));
+        }
+        self.end_earlier_leases();
+        if self.shared.change(|status| status.set_stored(version)) {
+            self.shared.log_restored();
+        }
+    }
+
+    fn end_earlier_leases(&mut self) {
+        for lease in self.earlier.drain(..) {
+            self.leases.end_in_background(lease, "the instance has another lease");
+        }
+    }
+
+    /// Logs whose instance the first write of a registration replaces.
+    fn warn_of_replaced(&self, found: Option<&KeyValue>) {
+        if let Some(found) = found.filter(|found| !self.ownership.was_stored() && !self.ownership.is_ours(found)) {
+            let subject = self.shared.subject;
+            let (key, address) = (self.shared.printable_key(), address_of(subject, &found.value));
+            let what = subject.choose(
+                "this registration replaces an instance that had the same id",
+                "a published key replaces one that existed",
+            );
+            tracing::warn!(target: LOG, key, address, "{what}");
+        }
+    }
+
+    /// The current lease, or a new one if it was lost.
+    async fn held_lease(&mut self) -> Result<Lease> {
+        if let Some(lease) = self.lease.take_if(|lease| lease.why_lost().is_some()) {
+            if lease.why_lost() == Some(UNKNOWN) {
+                self.ownership.lease_is_gone();
+            }
+            self.earlier.push(lease);
+            self.shared.change(|status| status.set_gone(RegistrationState::Recovering));
+        }
+        if let Some(lease) = &self.lease {
+            return Ok(lease.clone());
+        }
+        let kv_client = self.kv_client(self.shared.kv_client.request_timeout());
+        let lease = self.leases.grant(&kv_client, self.ttl, Purpose::Registration).await?;
+        self.ownership.granted(lease.id());
+        self.shared.status().lease = Some(lease.clone());
+        self.lease = Some(lease.clone());
+        Ok(lease)
+    }
+}
