@@ -153,8 +153,8 @@ pub const ALL: &[Mutation] = &[
         name: "instance-taken-from-another",
         scenario: "discovery",
         file: "publisher/task/write.rs",
-        old: "Precondition::At(revision) => put",
-        new: "Precondition::At(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::At(revision) => put",
+        old: "Precondition::At(revision) => {",
+        new: "Precondition::At(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::At(revision) => {",
     },
     Mutation {
         name: "lease-counted-from-the-answer",
