@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use anyhow::Result;
+
 use crate::binary::workspace;
 use crate::c::{self, Library};
 use crate::go;
@@ -116,7 +118,7 @@ impl Program {
         command
     }
 
-    fn of(language: Language, built: &Built) -> Result<Program, String> {
+    fn of(language: Language, built: &Built) -> Result<Program> {
         let source = |path: &str| workspace().join(path);
         let run = match language {
             Language::Rust => Run::Binary(built.agent.clone()),
@@ -145,7 +147,7 @@ impl Programs {
     /// # Errors
     /// The output of a compiler or of maturin if our sources do not build. If only a tool is lacking, the language is
     /// listed as missing.
-    pub fn make(built: &Built) -> Result<Programs, String> {
+    pub fn make(built: &Built) -> Result<Programs> {
         Programs::of(&Language::ALL, built)
     }
 
@@ -153,7 +155,7 @@ impl Programs {
     ///
     /// # Errors
     /// Those of [`make`](Programs::make).
-    pub fn of(languages: &[Language], built: &Built) -> Result<Programs, String> {
+    pub fn of(languages: &[Language], built: &Built) -> Result<Programs> {
         let mut programs = Programs { here: Vec::new(), missing: Vec::new() };
         for &language in languages {
             match language.lacks() {
@@ -172,7 +174,7 @@ impl Programs {
 }
 
 /// Compiles an agent of `tests/agents/c`. The program is stored beside the library that it links to.
-fn compiled(name: &str, library: &Path) -> Result<PathBuf, String> {
+fn compiled(name: &str, library: &Path) -> Result<PathBuf> {
     let dir = library.with_file_name("agents");
     let program = dir.join(name.replace('.', "_"));
     Library::linked(library, &dir)?.compile(&workspace().join("tests/agents/c").join(name), &program, &[])?;

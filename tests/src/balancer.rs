@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use anyhow::Result;
 use tempfile::TempDir;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
@@ -90,7 +91,7 @@ impl Balancer {
     ///
     /// # Panics
     /// If it does not start.
-    pub async fn start(setup: Setup, members: [SocketAddr; 3]) -> Result<Balancer, String> {
+    pub async fn start(setup: Setup, members: [SocketAddr; 3]) -> Result<Balancer> {
         let (port, directory) = (Port::reserve().expect("a free port"), TempDir::new().expect("a directory"));
         let address = port.address();
         let mut settings = setup.printed().replace("10.0.0.100:2379", &address.to_string());
@@ -126,7 +127,7 @@ impl Drop for Balancer {
 }
 
 /// The command without its last argument, and the settings with what a single process without privileges needs.
-fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String), String> {
+fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String)> {
     const MODULE: &str = "./usr/lib/nginx/modules/ngx_stream_module.so";
     let module = unpacked("libnginx-mod-stream", MODULE)?.join(MODULE);
     let mut command = Command::new(program("nginx")?);
@@ -139,7 +140,7 @@ fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String), Strin
 }
 
 /// The command without its last argument.
-fn haproxy() -> Result<Command, String> {
+fn haproxy() -> Result<Command> {
     let mut command = Command::new(program("haproxy")?);
     let mut libraries = Vec::new();
     // Which of them it needs depends on the release. If one is missing, its log names it.
@@ -148,12 +149,12 @@ fn haproxy() -> Result<Command, String> {
             libraries.push(place.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)));
         }
     }
-    command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries).map_err(|error| error.to_string())?);
+    command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries)?);
     command.args(["-db", "-n", "500", "-f"]);
     Ok(command)
 }
 
-fn program(name: &str) -> Result<PathBuf, String> {
+fn program(name: &str) -> Result<PathBuf> {
     let path = format!("./usr/sbin/{name}");
     Ok(unpacked(name, &path)?.join(path))
 }

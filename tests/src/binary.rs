@@ -63,9 +63,9 @@ impl Etcd {
     ///
     /// # Errors
     /// A message for the user: what was tried, why it failed, and what to do.
-    pub fn locate() -> Result<&'static Etcd, String> {
+    pub fn locate() -> anyhow::Result<&'static Etcd> {
         static FOUND: LazyLock<Result<Etcd, String>> = LazyLock::new(|| Machine::this().etcd());
-        FOUND.as_ref().map_err(String::clone)
+        FOUND.as_ref().map_err(|why| anyhow::anyhow!("{why}"))
     }
 
     /// An old etcd without many fixes, for tests that must pass with such a server too: 3.5.1, from the wheel on PyPI.

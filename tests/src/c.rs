@@ -6,6 +6,8 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
+
 use crate::binary::workspace;
 use crate::cargo::output_of;
 use crate::made::made;
@@ -26,14 +28,14 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 ///
 /// # Errors
 /// The output of the compiler.
-pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<(), String> {
+pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<()> {
     let version = output_of(Command::new(compiler.get_program()).arg("--version"))?;
     compiler.arg("-o").arg(product);
     let mut all: Vec<_> = sources.iter().map(|source| source.to_path_buf()).collect();
     all.push(workspace().join("include"));
     let searched = compiler.get_args().filter_map(|arg| Some(PathBuf::from(arg.to_str()?.strip_prefix("-I")?)));
     for dir in searched.chain(sources[0].parent().map(Path::to_owned)).filter(|dir| dir.is_dir()) {
-        let entries = fs::read_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+        let entries = fs::read_dir(&dir).with_context(|| dir.display().to_string())?;
         let files = entries.flatten().map(|entry| entry.path());
         all.extend(files.filter(|file| file.extension().is_some_and(|ending| ending == "h" || ending == "hpp")));
     }
@@ -68,9 +70,9 @@ impl Library {
     ///
     /// # Errors
     /// If that fails.
-    pub fn linked(built: &Path, dir: &Path) -> Result<Library, String> {
-        let told = |error: io::Error| format!("{}: {error}", dir.display());
-        fs::create_dir_all(dir).map_err(told)?;
+    pub fn linked(built: &Path, dir: &Path) -> Result<Library> {
+        let named = || dir.display().to_string();
+        fs::create_dir_all(dir).with_context(named)?;
         for name in ["libgocore_etcd.so", "libgocore_etcd.so.0"] {
             let link = dir.join(name);
             // After the clone was moved, a link still leads to the old place.
@@ -78,7 +80,7 @@ impl Library {
                 drop(fs::remove_file(&link));
             }
             match symlink(built, link) {
-                Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(told(error)),
+                Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error).with_context(named),
                 _ => {}
             }
         }
@@ -90,7 +92,7 @@ impl Library {
     ///
     /// # Errors
     /// The output of the compiler.
-    pub fn compile(&self, source: &Path, program: &Path, args: &[&str]) -> Result<(), String> {
+    pub fn compile(&self, source: &Path, program: &Path, args: &[&str]) -> Result<()> {
         // The GNU standards also provide POSIX functions such as usleep.
         let cplusplus = source.extension().is_some_and(|extension| extension == "cpp");
         let mut compiler = if cplusplus { compiler("g++", "gnu++17") } else { compiler("gcc", "gnu11") };

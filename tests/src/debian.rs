@@ -4,19 +4,21 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
+
 use crate::binary::target;
 use crate::cargo::output_of;
 use crate::made::made;
 
 /// Downloads a package and unpacks this file or directory of it (`./usr/bin/name`) into `to`.
-pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<(), String> {
-    let told = |error: std::io::Error| format!("{}: {error}", to.display());
-    fs::create_dir_all(to).map_err(told)?;
-    let downloaded = tempfile::tempdir_in(to).map_err(told)?;
+pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<()> {
+    let named = || to.display().to_string();
+    fs::create_dir_all(to).with_context(named)?;
+    let downloaded = tempfile::tempdir_in(to).with_context(named)?;
     eprintln!("gocore_etcd: downloading the package {package}, once ...");
     output_of(Command::new("apt-get").current_dir(downloaded.path()).args(["-qq", "download", package]))?;
-    let file = fs::read_dir(downloaded.path()).map_err(told)?.next();
-    let file = file.ok_or_else(|| format!("apt-get has downloaded no {package}"))?.map_err(told)?.path();
+    let file = fs::read_dir(downloaded.path()).with_context(named)?.next();
+    let file = file.with_context(|| format!("apt-get has downloaded no {package}"))?.with_context(named)?.path();
     let contents = downloaded.path().join("contents.tar");
     output_of(
         Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents),
@@ -28,7 +30,7 @@ pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<(), String>
 ///
 /// # Errors
 /// The output of the tool that failed.
-pub fn unpacked(package: &str, only: &str) -> Result<PathBuf, String> {
+pub fn unpacked(package: &str, only: &str) -> Result<PathBuf> {
     let place = target().join("debian").join(package);
     made(&place, &[""; 0], only, || unpack(package, only, &place))?;
     Ok(place)

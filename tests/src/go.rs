@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result, anyhow};
+
 use crate::binary::{target, workspace};
 use crate::made::made;
 
@@ -14,14 +16,16 @@ pub fn lacks() -> Option<String> {
         return Some("there is no `go`".to_owned());
     }
     // Fast if the modules are already downloaded.
-    go(&["mod", "download"]).err().map(|why| format!("its modules could not be had: {}", last_line(&why)))
+    go(&["mod", "download"])
+        .err()
+        .map(|why| format!("its modules could not be had: {}", last_line(&format!("{why:#}"))))
 }
 
 /// The program. It is built once, which takes about a minute, and again when a source has changed.
 ///
 /// # Errors
 /// The output of the compiler.
-pub fn agent() -> Result<PathBuf, String> {
+pub fn agent() -> Result<PathBuf> {
     let program = target().join("go/agent");
     made(&program, &[SOURCES], "", || {
         eprintln!("gocore_etcd: building the program on the Go package ...");
@@ -30,18 +34,18 @@ pub fn agent() -> Result<PathBuf, String> {
     Ok(program)
 }
 
-fn go(args: &[&str]) -> Result<(), String> {
+fn go(args: &[&str]) -> Result<()> {
     let mut go = Command::new("go");
     go.current_dir(workspace().join(SOURCES)).args(args).env("CGO_ENABLED", "0").env_remove("GOFLAGS");
-    let output = go.output().map_err(|error| format!("go: {error}"))?;
+    let output = go.output().context("go")?;
     if output.status.success() {
         return Ok(());
     }
-    Err(format!("go {}: {}\n{}", args[0], output.status, String::from_utf8_lossy(&output.stderr)))
+    Err(anyhow!("go {}: {}\n{}", args[0], output.status, String::from_utf8_lossy(&output.stderr)))
 }
 
-fn path(path: &Path) -> Result<String, String> {
-    path.to_str().map(str::to_owned).ok_or_else(|| "the target directory's name is no text".to_owned())
+fn path(path: &Path) -> Result<String> {
+    path.to_str().map(str::to_owned).context("the target directory's name is no text")
 }
 
 fn last_line(text: &str) -> &str {

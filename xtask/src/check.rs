@@ -4,7 +4,7 @@ mod cycles;
 
 use std::process::Command;
 
-use anyhow::{Error, Result, bail};
+use anyhow::{Result, bail};
 use gocore_etcd_release::cargo::cargo;
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::{MACOS, add_target};
@@ -36,8 +36,8 @@ pub(crate) fn run() -> Result<()> {
 
 /// Compiles everything for macOS, where colleagues develop.
 fn macos() -> Result<()> {
-    add_target(MACOS).map_err(Error::msg)?;
-    let mut clippy = Zig::get().map_err(Error::msg)?.cargo();
+    add_target(MACOS)?;
+    let mut clippy = Zig::get()?.cargo();
     clippy.current_dir(workspace()).args([
         "clippy",
         "--workspace",

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Error, Result};
+use anyhow::Result;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::{dist, paths};
@@ -28,7 +28,7 @@ pub(crate) fn platform() -> impl TypedValueParser<Value = Platform> {
 pub(crate) fn run(options: Options) -> Result<()> {
     let out = options.out.unwrap_or_else(|| paths::target().join("dist"));
     let platforms = if options.platforms.is_empty() { &Platform::ALL[..] } else { &options.platforms };
-    for file in dist::make(platforms, &options.profile, &out).map_err(Error::msg)? {
+    for file in dist::make(platforms, &options.profile, &out)? {
         println!("{}", file.display());
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Error, Result, ensure};
+use anyhow::{Result, ensure};
 use gocore_etcd_release::install::{self, Binutils};
 use gocore_etcd_release::library;
 
@@ -22,8 +22,8 @@ pub(crate) struct Options {
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let to = destination(&options.prefix, options.destdir.as_deref())?;
-    let library = library::build(&options.profile).and_then(|library| library.for_users(&Binutils::of_machine()));
-    for file in library.and_then(|library| install::install(&library, &to, "lib")).map_err(Error::msg)? {
+    let library = library::build(&options.profile)?.for_users(&Binutils::of_machine())?;
+    for file in install::install(&library, &to, "lib")? {
         println!("{}", file.display());
     }
     Ok(())

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{built, cargo, shown};
 
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
@@ -20,7 +20,7 @@ pub(crate) fn show(mut command: Command) -> Result<()> {
 pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
-    let [demo] = built(build, ["demo"]).map_err(Error::msg)?;
+    let [demo] = built(build, ["demo"])?;
     exec(&demo, args)
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
 pub(crate) fn program(name: &str, profile: &str, args: &[String]) -> Result<()> {
     eprintln!("building xtask/{name} ...");
     let build = cargo(&["build", "--locked", "--profile", profile, "--package", &format!("gocore-etcd-{name}")]);
-    let [program] = built(build, [name]).map_err(Error::msg)?;
+    let [program] = built(build, [name])?;
     exec(&program, args)
 }
 

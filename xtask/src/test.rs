@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use anyhow::{Context, Error, Result};
+use anyhow::{Context, Result};
 use gocore_etcd_release::cargo::{built, cargo};
 
 use crate::run::show;
@@ -34,7 +34,7 @@ pub(crate) struct Etcd {
 impl Etcd {
     /// Asks the test harness, which installs one if necessary.
     pub(crate) fn find() -> Result<Self> {
-        let [find] = built(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"]).map_err(Error::msg)?;
+        let [find] = built(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"])?;
         let output = String::from_utf8(Command::new(find).stderr(Stdio::inherit()).output()?.stdout)?;
         let (path, description) = output.trim_end().split_once('\n').context("there is no etcd")?;
         Ok(Self { path: path.to_owned(), description: description.to_owned() })

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Error, Result};
+use anyhow::Result;
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::python::{self, Python};
@@ -20,24 +20,24 @@ pub(crate) struct Options {
 /// Builds the sdist and a wheel for each platform into `target/wheels`; with arguments, only the wheels for these. On
 /// macOS, the sdist and a wheel for that machine.
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let out = python::wheels().map_err(Error::msg)?;
+    let out = python::wheels()?;
     let chosen = &options.platforms;
     if chosen.is_empty() {
-        println!("{}", python::sdist(&out).map_err(Error::msg)?.display());
+        println!("{}", python::sdist(&out)?.display());
         if cfg!(target_os = "macos") {
-            println!("{}", python::wheel("release", &out).map_err(Error::msg)?.display());
+            println!("{}", python::wheel("release", &out)?.display());
             return Ok(());
         }
     }
     for &platform in if chosen.is_empty() { &Platform::ALL[..] } else { chosen } {
-        println!("{}", python::portable_wheel(platform, "release", &out).map_err(Error::msg)?.display());
+        println!("{}", python::portable_wheel(platform, "release", &out)?.display());
     }
     Ok(())
 }
 
 /// Checks format, lints and types, and that the stubs match the built module.
 pub(crate) fn check() -> Result<()> {
-    let tools = Python::with_tools().map_err(Error::msg)?;
+    let tools = Python::with_tools()?;
     let tool = |args: &[&str]| {
         let mut command = tools.command();
         command.current_dir(workspace().join("python")).arg("-m").args(args);
@@ -52,8 +52,8 @@ pub(crate) fn check() -> Result<()> {
 
 fn stubs() -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let wheel = python::wheel("dev", dir.path()).map_err(Error::msg)?;
-    let python = Python::of_machine().install(&wheel, &dir.path().join("env")).map_err(Error::msg)?;
+    let wheel = python::wheel("dev", dir.path())?;
+    let python = Python::of_machine().install(&wheel, &dir.path().join("env"))?;
     let examples = workspace().join("examples/python");
     // Run in another directory, so that the installed package is imported and not the sources.
     let settings = workspace().join("python/pyproject.toml");

@@ -86,7 +86,7 @@ pub(super) fn unpack_debian(machine: &Machine) -> Result<PathBuf, String> {
         machine.in_path("apt-get").ok_or("there is no `apt-get` on PATH")?;
         // A directory on the same file system, so that the binary can be moved to its final place.
         let dir = tempfile::tempdir_in(&machine.store).map_err(|error| error.to_string())?;
-        debian::unpack(DEBIAN, "./usr/bin/etcd", dir.path())?;
+        debian::unpack(DEBIAN, "./usr/bin/etcd", dir.path()).map_err(|error| format!("{error:#}"))?;
         let unpacked = dir.path().join("usr/bin/etcd");
         fs::rename(&unpacked, binary).map_err(|error| format!("{}: {error}", unpacked.display()))
     })

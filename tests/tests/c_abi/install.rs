@@ -37,9 +37,9 @@ impl Installed {
             let staged = library_dir().join("staged");
             let built = Library { shared, archive, target: host()? }.for_users(&Binutils::of_machine())?;
             install(&built, &staged, "lib")?;
-            fs::rename(&staged, &prefix).map_err(|error| error.to_string())
+            Ok(fs::rename(&staged, &prefix)?)
         });
-        made.unwrap_or_else(|why| panic!("{why}"));
+        made.unwrap_or_else(|why| panic!("{why:#}"));
         Self { prefix }
     }
 
@@ -79,7 +79,7 @@ impl Installed {
         command.args(args).arg(&source).args(flags);
         command.arg(format!("-Wl,-rpath,{}", self.prefix().join("lib").display()));
         let program = program(&source, &flags);
-        made_by(command, &program, &[&source, &self.stamp()]).unwrap_or_else(|why| panic!("{why}"));
+        made_by(command, &program, &[&source, &self.stamp()]).unwrap_or_else(|why| panic!("{why:#}"));
         program
     }
 }

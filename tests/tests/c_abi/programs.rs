@@ -251,7 +251,7 @@ fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
     let first = program(&source_file, &"object");
     let mut compiler = compiler("g++", "c++17");
     compiler.args(args).args(["-O1", "-fno-inline", "-pthread", "-c"]).arg(&source_file);
-    made_by(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why}"));
+    made_by(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why:#}"));
     compile_with(source, &["-fno-inline", &first.to_string_lossy()])
 }
 

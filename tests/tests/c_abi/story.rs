@@ -49,9 +49,9 @@ pub(crate) fn unless_passed(name: &str, test: &str, check: impl FnOnce()) {
     let (passed, shared) = (library_dir().join(name), "tests/tests/c_abi/header.rs");
     let made = made(&passed, &["include", "tests/src/c.rs", shared, test], &circumstances, || {
         check();
-        fs::write(&passed, "").map_err(|error| error.to_string())
+        Ok(fs::write(&passed, "")?)
     });
-    made.unwrap_or_else(|why| panic!("{why}"));
+    made.unwrap_or_else(|why| panic!("{why:#}"));
 }
 
 /// Whether C++ programs can be compiled here. If not, this reports it each time.
@@ -76,7 +76,7 @@ pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     let programs = format!("-I{}", programs.display());
     let compiled = Library::linked(&library("libgocore_etcd.so"), library_dir())
         .and_then(|library| library.compile(&source, &program, &[&[programs.as_str()], args].concat()));
-    compiled.unwrap_or_else(|why| panic!("{why}"));
+    compiled.unwrap_or_else(|why| panic!("{why:#}"));
     program
 }
 

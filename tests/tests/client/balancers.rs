@@ -107,7 +107,7 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
     for (setup, members) in Setup::ALL.map(|setup| (setup, members)).into_iter().chain(each) {
         match Balancer::start(setup, members).await {
             Ok(balancer) => balancers.push(balancer),
-            Err(why) => return not_run(WHAT, &why),
+            Err(why) => return not_run(WHAT, &format!("{why:#}")),
         }
     }
     let endpoints: Vec<_> = balancers.iter().map(Balancer::endpoint).collect();
@@ -149,7 +149,7 @@ async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_co
     for setup in Setup::ALL {
         let balancer = match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
             Ok(balancer) => balancer,
-            Err(why) => return not_run(WHAT, &why),
+            Err(why) => return not_run(WHAT, &format!("{why:#}")),
         };
         for number in 0..9 {
             holders.push(Holder::start(format!("{setup:?}-{number}"), ClientConfig::new([balancer.endpoint()])).await);

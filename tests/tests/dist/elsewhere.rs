@@ -23,7 +23,7 @@ fn compiled(user: &User, platform: Platform, args: &[&str]) -> (PathBuf, PathBuf
 
 /// A package of Debian, unpacked.
 fn unpacked(package: &str, only: &str) -> PathBuf {
-    debian::unpacked(package, only).unwrap_or_else(|why| panic!("{why}"))
+    debian::unpacked(package, only).unwrap_or_else(|why| panic!("{why:#}"))
 }
 
 /// The emulator for programs on Arm.

@@ -35,7 +35,7 @@ fn release() -> &'static Path {
             drop(fs::remove_dir_all(&out));
             let machine = Platform::of_machine();
             let platforms = if skip::runs_all() { vec![machine, machine.with_musl()] } else { vec![machine] };
-            dist::make(&platforms, "dev", &out).unwrap_or_else(|why| panic!("{why}"));
+            dist::make(&platforms, "dev", &out).unwrap_or_else(|why| panic!("{why:#}"));
             out
         }
     });

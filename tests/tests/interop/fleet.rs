@@ -148,7 +148,7 @@ fn programs() -> Option<&'static [Program; 2]> {
     static PROGRAMS: LazyLock<Option<[Program; 2]>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
         let programs = Programs::of(&[Language::Go, Language::Rust], &Built { agent, library });
-        let programs = programs.unwrap_or_else(|why| panic!("{why}"));
+        let programs = programs.unwrap_or_else(|why| panic!("{why:#}"));
         for (_, why) in &programs.missing {
             not_run("locks, elections, services and configuration shared with the Go package", why);
         }

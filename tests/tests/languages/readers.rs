@@ -23,7 +23,7 @@ async fn unlock(agent: &mut Agent) -> Duration {
 #[tokio::test]
 async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_other() {
     let built = Built { agent: env!("CARGO_BIN_EXE_agent").into(), library: built_for_tests("libgocore_etcd.so") };
-    let go = Programs::of(&[Language::Go], &built).unwrap_or_else(|why| panic!("{why}"));
+    let go = Programs::of(&[Language::Go], &built).unwrap_or_else(|why| panic!("{why:#}"));
     let Some(go) = go.here.first() else { return not_run("readers beside the Go package", &go.missing[0].1) };
     let server = Server::plain().await;
     let (etcd, endpoints) = (server.client().await, [server.endpoint()]);

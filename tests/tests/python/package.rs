@@ -8,7 +8,7 @@ use crate::pytest;
 
 #[test]
 fn the_installed_wheel_keeps_every_promise_that_pytest_knows() {
-    let python = Python::with_package().unwrap_or_else(|why| panic!("{why}"));
+    let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     let place = python.output(["-c", "import gocore_etcd; print(gocore_etcd.__file__)"]).expect("it can be imported");
     assert!(place.contains("site-packages"), "{place}");
     pytest(&python);
@@ -25,8 +25,8 @@ fn the_same_wheel_serves_the_other_interpreters_of_the_machine() {
         return not_to_be_had("the wheel on other Pythons", "this machine has one that it supports");
     }
     let dir = tempfile::tempdir().expect("a directory");
-    let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why}"));
+    let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
     for other in others {
-        pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why}")));
+        pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
     }
 }

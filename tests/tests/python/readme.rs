@@ -19,7 +19,7 @@ const WRITTEN: [&str; 4] = [
 async fn the_documents_programs_do_what_they_say() {
     let server = Server::plain().await;
     let dir = tempfile::tempdir().expect("a directory");
-    let python = Python::with_package().unwrap_or_else(|why| panic!("{why}"));
+    let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     let blocks = documents::blocks("python");
     assert!(blocks.len() > 10, "the documents have programs: {blocks:?}");
     for block in blocks {

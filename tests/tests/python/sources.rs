@@ -36,7 +36,7 @@ impl Newcomer {
         println!("{what}");
         let env = self.dir.path().join("env");
         let place = env.to_str().expect("text");
-        Python::of_machine().run(["-m", "venv", "--clear", place]).unwrap_or_else(|why| panic!("{why}"));
+        Python::of_machine().run(["-m", "venv", "--clear", place]).unwrap_or_else(|why| panic!("{why:#}"));
         let python = Python::at(&env.join("bin/python"));
         let mut install = python.command();
         install.args(["-m", "pip", "--disable-pip-version-check", "install", "--no-deps", what]);
@@ -81,7 +81,7 @@ async fn the_package_installs_from_git_and_from_the_sdist_where_there_is_no_prot
     let clone = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");
     tokio::task::block_in_place(|| {
         newcomer.installs(&format!("git+file://{}#subdirectory=python", clone.display()));
-        let sdist = python::sdist(newcomer.dir.path()).unwrap_or_else(|why| panic!("{why}"));
+        let sdist = python::sdist(newcomer.dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
         newcomer.installs(sdist.to_str().expect("text"));
     });
 }

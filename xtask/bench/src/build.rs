@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use anyhow::Result;
 use gocore_etcd_release::library;
 use gocore_etcd_release::python::{Python, wheel};
 use gocore_etcd_tests::c::Library;
@@ -28,7 +29,7 @@ fn player(name: &str) -> PathBuf {
 }
 
 /// The benchmark process in C, linked with the optimised library.
-pub(crate) fn c() -> Result<Command, String> {
+pub(crate) fn c() -> Result<Command> {
     let library = Library::linked(&library::build("release")?.shared, &directory().join("lib"))?;
     let program = directory().join("player");
     library.compile(&player("player.c"), &program, &["-O2"])?;
@@ -36,7 +37,7 @@ pub(crate) fn c() -> Result<Command, String> {
 }
 
 /// A Python environment with the optimised package.
-pub(crate) fn python() -> Result<Python, String> {
+pub(crate) fn python() -> Result<Python> {
     let out = directory().join("wheel");
     // The directory must contain only the new wheel.
     let _ = fs::remove_dir_all(&out);
@@ -44,7 +45,7 @@ pub(crate) fn python() -> Result<Python, String> {
 }
 
 /// A Python environment with another package. It is created once and then reused.
-pub(crate) fn peer(name: &str, wants: &[&str]) -> Result<Python, String> {
+pub(crate) fn peer(name: &str, wants: &[&str]) -> Result<Python> {
     let place = directory().join(name);
     let (python, stamp) = (Python::at(&place.join("bin/python")), place.join("installed"));
     if !stamp.exists() {
@@ -52,7 +53,7 @@ pub(crate) fn peer(name: &str, wants: &[&str]) -> Result<Python, String> {
         Python::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
         let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
         python.run(pip.into_iter().chain(wants.iter().copied()))?;
-        fs::write(&stamp, "").map_err(|error| error.to_string())?;
+        fs::write(&stamp, "")?;
     }
     Ok(python)
 }

@@ -15,13 +15,13 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use anyhow::{Result, anyhow, bail};
 use etcd_client::{Client as Plain, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
 use tokio::task::JoinSet;
 
 use super::player::Player;
-use super::work::{VALUE, told};
-use crate::Outcome;
+use super::work::VALUE;
 use rows::{Kind, ROWS, Row, registration_rounds};
 use table::{Line, Table};
 
@@ -53,25 +53,25 @@ impl Options {
 }
 
 /// Runs this process as the one that uses our library.
-pub(crate) async fn play(prefix: &str, endpoint: &str) -> Outcome {
+pub(crate) async fn play(prefix: &str, endpoint: &str) -> Result<()> {
     ours::run(prefix, endpoint).await
 }
 
-pub(crate) async fn run(options: &Options) -> Outcome {
+pub(crate) async fn run(options: &Options) -> Result<()> {
     if let Some(why) = go::lacks() {
-        return Err(why);
+        bail!(why);
     }
     let etcd = Etcd::locate()?;
     let program = go::agent()?;
     // With fsync and etcd's default timing, as users run it.
     let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
-    let plain = Plain::connect([endpoint.as_str()], None).await.map_err(told)?;
+    let plain = Plain::connect([endpoint.as_str()], None).await?;
 
     for prefix in ["/ours", "/go"] {
         prepare(&plain, prefix).await?;
     }
-    let programs = Programs { ours: env::current_exe().map_err(told)?, go: program, endpoint };
+    let programs = Programs { ours: env::current_exe()?, go: program, endpoint };
     let table = Table::new(etcd, options.rounds, options.markdown);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
@@ -82,14 +82,14 @@ pub(crate) async fn run(options: &Options) -> Outcome {
         match measure(row, options.rounds, &programs, &mut players, &plain).await {
             Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
             Err(why) => {
-                print!("{}", table.failed(row, &why));
+                print!("{}", table.failed(row, &format!("{why:#}")));
                 failed.push(row.operation);
                 // The one that has failed may have ended.
                 players = programs.start()?;
             }
         }
     }
-    if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(", "))) }
+    if failed.is_empty() { Ok(()) } else { Err(anyhow!("not measured: {}", failed.join(", "))) }
 }
 
 /// What starts the processes that are compared.
@@ -100,7 +100,7 @@ struct Programs {
 }
 
 impl Programs {
-    fn start(&self) -> Result<[Player; 2], String> {
+    fn start(&self) -> Result<[Player; 2]> {
         let mut ours = Command::new(&self.ours);
         ours.args(["--player", "/ours", &self.endpoint]);
         let mut go = Command::new(&self.go);
@@ -116,7 +116,7 @@ async fn measure(
     programs: &Programs,
     players: &mut [Player; 2],
     plain: &Plain,
-) -> Result<(Vec<Line>, Vec<String>), String> {
+) -> Result<(Vec<Line>, Vec<String>)> {
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     let mut remarks = Vec::new();
     if let Some(before) = row.before {
@@ -144,7 +144,7 @@ async fn measure(
 type Measured = Vec<Vec<f64>>;
 
 /// Measures both sides one after the other. Each round starts with the other side.
-async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usize) -> Result<[Measured; 2], String> {
+async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usize) -> Result<[Measured; 2]> {
     let mut measured = [Vec::new(), Vec::new()];
     for place in 0..2 {
         let side = (round + place) % 2;
@@ -169,11 +169,7 @@ async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usi
 ///
 /// If one of them then fails to deregister its instances, for example because their leases have expired on a busy
 /// machine, that is a remark: everything was measured.
-async fn registrations(
-    mut players: [Player; 2],
-    round: usize,
-    remarks: &mut Vec<String>,
-) -> Result<[Measured; 2], String> {
+async fn registrations(mut players: [Player; 2], round: usize, remarks: &mut Vec<String>) -> Result<[Measured; 2]> {
     let mut took = [Duration::ZERO; 2];
     for place in 0..2 {
         let side = (round + place) % 2;
@@ -191,7 +187,7 @@ async fn registrations(
     }
     for player in &mut players {
         if let Err(why) = player.ask("deregister_all", REGISTRATIONS) {
-            remarks.push(format!("round {round}: not all instances were deregistered: {why}"));
+            remarks.push(format!("round {round}: not all instances were deregistered: {why:#}"));
         }
     }
     Ok(measured)
@@ -199,7 +195,7 @@ async fn registrations(
 
 /// Writes what the players need: a key, a held lock, a service with 10,000 instances, and another one with one
 /// instance.
-async fn prepare(plain: &Plain, prefix: &str) -> Outcome {
+async fn prepare(plain: &Plain, prefix: &str) -> Result<()> {
     let put = |key: &str, value: String| TxnOp::put(format!("{prefix}/{key}"), value, None);
     let mut puts = vec![
         put("key", VALUE.to_owned()),
@@ -208,7 +204,7 @@ async fn prepare(plain: &Plain, prefix: &str) -> Outcome {
     ];
     puts.extend((0..10_000).map(|n| put(&format!("services/many/{n}"), instance("many", &n.to_string(), n))));
     for puts in puts.chunks(100) {
-        plain.kv_client().txn(Txn::new().and_then(puts)).await.map_err(told)?;
+        plain.kv_client().txn(Txn::new().and_then(puts)).await?;
     }
     Ok(())
 }
@@ -218,7 +214,7 @@ fn instance(name: &str, id: &str, port: usize) -> String {
 }
 
 /// Writes the events as fast as etcd accepts them, each with its own request.
-async fn write_events(plain: &Plain, prefix: &str, count: usize, round: usize) -> Outcome {
+async fn write_events(plain: &Plain, prefix: &str, count: usize, round: usize) -> Result<()> {
     const WRITERS: usize = 50;
     let mut writers = JoinSet::new();
     for writer in 0..WRITERS {
@@ -235,7 +231,7 @@ async fn write_events(plain: &Plain, prefix: &str, count: usize, round: usize) -
         });
     }
     while let Some(written) = writers.join_next().await {
-        written.map_err(told)?.map_err(told)?;
+        written??;
     }
     Ok(())
 }

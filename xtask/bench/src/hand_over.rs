@@ -4,16 +4,17 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use etcd_client::{Client as Plain, GetOptions, LockOptions};
 use gocore_etcd_core::Client;
 
 use super::measure::Work;
-use super::work::{TTL, VALUE, lease, together, told};
+use super::work::{TTL, VALUE, lease, together};
 
 const WAITERS: usize = 16;
 
 /// One lease for each waiter. With a shared lease, etcd's lock service would treat them as one owner.
-pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>, String> {
+pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>> {
     let mut leases = Vec::new();
     for _ in 0..WAITERS {
         leases.push(lease(plain).await?);
@@ -27,21 +28,21 @@ pub(crate) fn ours_in_line(ours: &Client, plain: &Plain) -> impl Work {
     async move |until| {
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = ours.lock("in line", TTL).await.map_err(told)?;
+            let head = ours.lock("in line", TTL).await?;
             let baton = Baton::default();
             let waiter = |_| {
                 let (ours, baton) = (ours.clone(), baton.clone());
                 async move {
-                    let lock = ours.lock("in line", TTL).await.map_err(told)?;
+                    let lock = ours.lock("in line", TTL).await?;
                     let took = baton.passed_on().into_iter().collect();
-                    lock.unlock().await.map_err(told)?;
+                    lock.unlock().await?;
                     Ok(took)
                 }
             };
             let begin = async {
                 all_queued(plain, "/go-core/locks/in line/").await?;
                 baton.passed_on();
-                head.unlock().await.map_err(told)
+                Ok(head.unlock().await?)
             };
             let (took, ()) = tokio::try_join!(together(WAITERS, waiter), begin)?;
             all.extend(took);
@@ -57,21 +58,21 @@ pub(crate) fn plain_in_line(plain: &Plain, leases: Vec<i64>, head: i64) -> impl 
         let options = |lease| Some(LockOptions::new().with_lease(lease));
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = locks.lock("/bench/in line", options(head)).await.map_err(told)?;
+            let head = locks.lock("/bench/in line", options(head)).await?;
             let baton = Baton::default();
             let waiter = |place: usize| {
                 let (mut locks, baton, lease) = (plain.lock_client(), baton.clone(), leases[place]);
                 async move {
-                    let lock = locks.lock("/bench/in line", options(lease)).await.map_err(told)?;
+                    let lock = locks.lock("/bench/in line", options(lease)).await?;
                     let took = baton.passed_on().into_iter().collect();
-                    locks.unlock(lock.key()).await.map_err(told)?;
+                    locks.unlock(lock.key()).await?;
                     Ok(took)
                 }
             };
             let begin = async {
                 all_queued(plain, "/bench/in line/").await?;
                 baton.passed_on();
-                plain.lock_client().unlock(head.key()).await.map_err(told)
+                Ok(plain.lock_client().unlock(head.key()).await?)
             };
             let (took, _) = tokio::try_join!(together(WAITERS, waiter), begin)?;
             all.extend(took);
@@ -81,10 +82,10 @@ pub(crate) fn plain_in_line(plain: &Plain, leases: Vec<i64>, head: i64) -> impl 
 }
 
 /// Waits until the owner and all waiters have their keys in etcd.
-async fn all_queued(plain: &Plain, queue: &str) -> Result<(), String> {
+async fn all_queued(plain: &Plain, queue: &str) -> Result<()> {
     let mut kv = plain.kv_client();
     let count = || Some(GetOptions::new().with_prefix().with_count_only());
-    while kv.get(queue, count()).await.map_err(told)?.count() <= WAITERS as i64 {}
+    while kv.get(queue, count()).await?.count() <= WAITERS as i64 {}
     // Give them time to start their watches.
     tokio::time::sleep(Duration::from_millis(5)).await;
     Ok(())
@@ -99,9 +100,9 @@ pub(crate) fn ours(ours: &Client) -> impl Work {
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {
-                    let lock = ours.lock("passed on", TTL).await.map_err(told)?;
+                    let lock = ours.lock("passed on", TTL).await?;
                     took.extend(baton.passed_on());
-                    lock.unlock().await.map_err(told)?;
+                    lock.unlock().await?;
                 }
                 Ok(took)
             }
@@ -120,9 +121,9 @@ pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let options = LockOptions::new().with_lease(lease);
-                    let lock = locks.lock("/bench/passed on", Some(options)).await.map_err(told)?;
+                    let lock = locks.lock("/bench/passed on", Some(options)).await?;
                     took.extend(baton.passed_on());
-                    locks.unlock(lock.key()).await.map_err(told)?;
+                    locks.unlock(lock.key()).await?;
                 }
                 Ok(took)
             }
@@ -132,11 +133,11 @@ pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
 }
 
 /// The minimum that a hand-over needs: a write, its event, and a read that confirms it.
-pub(crate) async fn floor(plain: &Plain) -> Result<impl Work, String> {
+pub(crate) async fn floor(plain: &Plain) -> Result<impl Work> {
     const KEY: &str = "/bench/event";
-    let mut events = plain.watch_client().watch(KEY, None).await.map_err(told)?;
+    let mut events = plain.watch_client().watch(KEY, None).await?;
     // The first message confirms that the watch was created.
-    events.message().await.map_err(told)?;
+    events.message().await?;
     let mut kv = plain.kv_client();
     Ok(async move |until| {
         let mut took = Vec::new();
@@ -144,10 +145,10 @@ pub(crate) async fn floor(plain: &Plain) -> Result<impl Work, String> {
             let mut writer = kv.clone();
             let began = Instant::now();
             let put = tokio::spawn(async move { writer.put(KEY, VALUE, None).await });
-            events.message().await.map_err(told)?;
-            kv.get(KEY, None).await.map_err(told)?;
+            events.message().await?;
+            kv.get(KEY, None).await?;
             took.push(began.elapsed());
-            put.await.map_err(told)?.map_err(told)?;
+            put.await??;
         }
         Ok(took)
     })

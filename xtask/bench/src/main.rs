@@ -24,6 +24,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use anyhow::{Context, Result};
 use clap::Parser;
 use etcd_client::Client as Plain;
 use gocore_etcd_core::{Client, ClientConfig};
@@ -32,9 +33,6 @@ use tokio::runtime::{Builder, Runtime};
 
 use measure::{Samples, Work, alternate};
 use report::{Aim, Report, Row};
-
-/// The result of a step. The error is shown to the user.
-type Outcome = Result<(), String>;
 
 /// Measures how long operations take, also with plain etcd-client and other packages.
 #[derive(Parser)]
@@ -66,16 +64,16 @@ fn main() -> ExitCode {
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("xtask bench: {why}");
+            eprintln!("xtask bench: {why:#}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn run(options: &Options) -> Outcome {
+fn run(options: &Options) -> Result<()> {
     if let [prefix, endpoint] = &options.player[..] {
         // As `#[tokio::main]` makes it.
-        let runtime = Builder::new_multi_thread().enable_all().build().map_err(|error| error.to_string())?;
+        let runtime = Builder::new_multi_thread().enable_all().build()?;
         return runtime.block_on(go::play(prefix, endpoint));
     }
     if options.compares_with_go {
@@ -85,23 +83,23 @@ fn run(options: &Options) -> Outcome {
     let report = runtime()?.block_on(measure_all(etcd, options))?;
     print!("{report}");
     match &options.json {
-        Some(file) => fs::write(file, format!("{:#}\n", report.json())).map_err(|e| format!("{}: {e}", file.display())),
+        Some(file) => fs::write(file, format!("{:#}\n", report.json())).with_context(|| file.display().to_string()),
         None => Ok(()),
     }
 }
 
-fn runtime() -> Result<Runtime, String> {
-    Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())
+fn runtime() -> Result<Runtime> {
+    Ok(Builder::new_current_thread().enable_all().build()?)
 }
 
-async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report, String> {
+async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     let time = Duration::from_secs(options.seconds);
     // With fsync and etcd's default timing, as users run it.
     let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
-    let ours = Client::connect(ClientConfig::new([endpoint.as_str()])).await.map_err(|error| error.to_string())?;
-    let other = Client::connect(ClientConfig::new([endpoint.as_str()])).await.map_err(|error| error.to_string())?;
-    let plain = Plain::connect([endpoint.as_str()], None).await.map_err(|error| error.to_string())?;
+    let ours = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;
+    let other = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;
+    let plain = Plain::connect([endpoint.as_str()], None).await?;
     work::prepare(&plain).await?;
 
     let rows = match options.surfaces_only {
@@ -118,13 +116,13 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report, String> {
         false => scaling::measure(&ours, time).await?,
     };
     for client in [&ours, &other] {
-        client.close().await.map_err(|error| error.to_string())?;
+        client.close().await?;
     }
     Ok(Report { etcd: etcd.to_string(), time, rows, scalings, surfaces })
 }
 
 /// The measurements in Rust, compared with the plain client.
-async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Duration) -> Result<Vec<Row>, String> {
+async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Duration) -> Result<Vec<Row>> {
     let [mine, its] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
     let mut rows = vec![Row::new("get", mine, its).aim(Aim::OfPlain(1.05))];
 
@@ -156,13 +154,13 @@ async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Durati
     let row = Row::new("campaign + resign", mine, its).floor("2 puts", floor.median());
     rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
 
-    let held = other.lock(work::HELD, work::TTL).await.map_err(|error| error.to_string())?;
+    let held = other.lock(work::HELD, work::TTL).await?;
     let sides: [&mut dyn Work; 3] = [&mut work::try_lock(ours), &mut work::plain_get(plain), &mut put];
     let [mine, its, scale] = alternate("try", time, sides).await?;
     let get = its.median();
     let row = Row::new("contended try_lock", mine, its).beside("a get").floor("1 get", get);
     rows.push(row.aim(Aim::of_go(0.1, 3.8, &scale)));
-    held.unlock().await.map_err(|error| error.to_string())?;
+    held.unlock().await?;
 
     let leases = hand_over::leases(plain).await?;
     let mut floor = hand_over::floor(plain).await?;

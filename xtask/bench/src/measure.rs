@@ -3,11 +3,13 @@
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, anyhow};
+
 /// Short compared with disturbances of the machine, long compared with an operation.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// How long each operation of a round took.
-pub(crate) type Round = Result<Vec<Duration>, String>;
+pub(crate) type Round = Result<Vec<Duration>>;
 
 /// One side of a comparison, for example our client or the plain etcd-client.
 pub(crate) trait Work {
@@ -55,21 +57,17 @@ pub(crate) async fn alternate<const N: usize>(
     what: &str,
     time: Duration,
     mut sides: [&mut dyn Work; N],
-) -> Result<[Samples; N], String> {
+) -> Result<[Samples; N]> {
     let all = alternate_all(what, time, &mut sides).await?;
-    all.try_into().map_err(|_| format!("{what}: a side is missing"))
+    all.try_into().map_err(|_| anyhow!("{what}: a side is missing"))
 }
 
 /// [`alternate`] for a slice of sides.
-pub(crate) async fn alternate_all(
-    what: &str,
-    time: Duration,
-    sides: &mut [&mut dyn Work],
-) -> Result<Vec<Samples>, String> {
+pub(crate) async fn alternate_all(what: &str, time: Duration, sides: &mut [&mut dyn Work]) -> Result<Vec<Samples>> {
     let count = sides.len();
     let mut all: Vec<_> = sides.iter().map(|_| Samples { latencies: Vec::new(), time: Duration::ZERO }).collect();
     for side in sides.iter_mut() {
-        side.round(Instant::now() + ROUND).await.map_err(|why| format!("{what}: {why}"))?;
+        side.round(Instant::now() + ROUND).await.with_context(|| what.to_string())?;
     }
     let end = Instant::now() + time;
     for turn in 0.. {
@@ -79,7 +77,7 @@ pub(crate) async fn alternate_all(
         for place in 0..count {
             let side = (turn + place) % count;
             let began = Instant::now();
-            let round = sides[side].round(began + ROUND).await.map_err(|why| format!("{what}: {why}"))?;
+            let round = sides[side].round(began + ROUND).await.with_context(|| what.to_string())?;
             all[side].time += began.elapsed();
             all[side].latencies.extend(round);
         }
@@ -91,11 +89,14 @@ pub(crate) async fn alternate_all(
 }
 
 /// Repeats the operation until this time, one call after the other. Returns how long each call took.
-pub(crate) async fn repeat<E: ToString>(until: Instant, mut operation: impl AsyncFnMut() -> Result<(), E>) -> Round {
+pub(crate) async fn repeat<E: Into<anyhow::Error>>(
+    until: Instant,
+    mut operation: impl AsyncFnMut() -> Result<(), E>,
+) -> Round {
     let mut latencies = Vec::new();
     while Instant::now() < until {
         let began = Instant::now();
-        operation().await.map_err(|error| error.to_string())?;
+        operation().await.map_err(Into::into)?;
         latencies.push(began.elapsed());
     }
     Ok(latencies)

@@ -9,11 +9,12 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, bail};
 use etcd_client::{Client as Plain, Txn, TxnOp};
 use tokio::task::JoinSet;
 
 use super::measure::{Round, Work};
-use super::work::{VALUE, told};
+use super::work::VALUE;
 
 /// The number of events in one round. It is less than a watch buffers for a slow consumer.
 const EVENTS: usize = 2000;
@@ -30,12 +31,12 @@ pub(crate) struct Player {
 }
 
 impl Player {
-    pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Player, String> {
+    pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Player> {
         let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-        let mut child = spawned.map_err(|error| format!("{name}: {error}"))?;
+        let mut child = spawned.with_context(|| name.to_string())?;
         let (orders, answers) = (child.stdin.take(), child.stdout.take());
-        let answers = BufReader::new(answers.ok_or("no pipe")?);
-        let errors = BufReader::new(child.stderr.take().ok_or("no pipe")?);
+        let answers = BufReader::new(answers.context("no pipe")?);
+        let errors = BufReader::new(child.stderr.take().context("no pipe")?);
         let errors = Some(thread::spawn(move || pass_on(errors)));
         Ok(Player { name, child, orders, answers, errors })
     }
@@ -54,19 +55,18 @@ impl Player {
         self.answer()
     }
 
-    pub(crate) fn order(&mut self, what: &str, number: impl Display) -> Result<(), String> {
-        let Some(orders) = &mut self.orders else { return Err(format!("{}: it was ended", self.name)) };
-        writeln!(orders, "{what} {number}").map_err(|error| format!("{}: {what}: {error}", self.name))
+    pub(crate) fn order(&mut self, what: &str, number: impl Display) -> Result<()> {
+        let Some(orders) = &mut self.orders else { bail!("{}: it was ended", self.name) };
+        writeln!(orders, "{what} {number}").with_context(|| format!("{}: {what}", self.name))
     }
 
     pub(crate) fn answer(&mut self) -> Round {
         let mut line = String::new();
-        let read = self.answers.read_line(&mut line);
-        let nanos: Vec<u64> = read
-            .map_err(|error| error.to_string())
-            .and_then(|length| if length == 0 { Err(self.ended()) } else { Ok(()) })
-            .and_then(|()| serde_json::from_str(&line).map_err(|error| error.to_string()))
-            .map_err(|error| format!("{}: {error}", self.name))?;
+        if self.answers.read_line(&mut line).context(self.name)? == 0 {
+            let why = self.ended();
+            bail!("{}: {why}", self.name);
+        }
+        let nanos: Vec<u64> = serde_json::from_str(&line).context(self.name)?;
         Ok(nanos.into_iter().map(Duration::from_nanos).collect())
     }
 
@@ -88,7 +88,7 @@ impl Player {
 
     /// Measures the processor time per event, in a burst of events that `writer` writes. Each player watches its own
     /// prefix, so that it is idle while others are measured.
-    pub(crate) fn events<'a>(&'a mut self, writer: &'a Plain) -> Result<impl Work + 'a, String> {
+    pub(crate) fn events<'a>(&'a mut self, writer: &'a Plain) -> Result<impl Work + 'a> {
         let place = self.child.id();
         self.order("watch", place)?;
         self.answer()?;
@@ -122,7 +122,7 @@ impl Drop for Player {
 }
 
 /// Writes the events of one round, as fast as etcd accepts them.
-async fn burst(writer: &Plain, place: u32) -> Result<(), String> {
+async fn burst(writer: &Plain, place: u32) -> Result<()> {
     let mut writes = JoinSet::new();
     for number in 0..EVENTS / EVENTS_AT_ONCE {
         let mut kv = writer.kv_client();
@@ -132,7 +132,7 @@ async fn burst(writer: &Plain, place: u32) -> Result<(), String> {
         writes.spawn(async move { kv.txn(txn).await });
     }
     while let Some(write) = writes.join_next().await {
-        write.map_err(told)?.map_err(told)?;
+        write??;
     }
     Ok(())
 }

@@ -3,11 +3,12 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use gocore_etcd_core::{Client, Op, PickOptions, Range, Txn};
 use serde_json::{Value, json};
 
 use super::measure::{Samples, Work, alternate};
-use super::work::{self, told};
+use super::work;
 
 /// The target: ten times the data takes at most twice as long.
 const MAX_RATIO: f64 = 2.0;
@@ -48,7 +49,7 @@ impl fmt::Display for Scaling {
     }
 }
 
-pub(crate) async fn measure(ours: &Client, time: Duration) -> Result<Vec<Scaling>, String> {
+pub(crate) async fn measure(ours: &Client, time: Duration) -> Result<Vec<Scaling>> {
     let sizes = [100, 1_000];
     let (few, many) = (work::view_of(ours, "few", sizes[0]).await?, work::view_of(ours, "many", sizes[1]).await?);
     let picks = [
@@ -67,15 +68,13 @@ pub(crate) async fn measure(ours: &Client, time: Duration) -> Result<Vec<Scaling
 }
 
 /// The time from the start of a put until a view of `count` keys shows it. `count` is a multiple of 100.
-async fn view_changes(ours: &Client, count: usize) -> Result<impl Work, String> {
+async fn view_changes(ours: &Client, count: usize) -> Result<impl Work> {
     let (kv, key) = (ours.kv(), move |n: usize| format!("/bench/view-{count}/{n}"));
     for first in (0..count).step_by(100) {
-        kv.commit((first..first + 100).map(|n| Op::put(key(n), "value")).fold(Txn::new(), Txn::then))
-            .await
-            .map_err(told)?;
+        kv.commit((first..first + 100).map(|n| Op::put(key(n), "value")).fold(Txn::new(), Txn::then)).await?;
     }
-    let view = kv.view(Range::prefix(format!("/bench/view-{count}/"))).map_err(told)?;
-    view.wait_synced(count).await.map_err(told)?;
+    let view = kv.view(Range::prefix(format!("/bench/view-{count}/")))?;
+    view.wait_synced(count).await?;
     let (mut changes, mut at) = (view.changes(), 0);
     Ok(async move |until| {
         let mut took = Vec::new();
@@ -83,8 +82,8 @@ async fn view_changes(ours: &Client, count: usize) -> Result<impl Work, String> 
             // A prime step spreads the changes over all keys.
             at = (at + 7_919) % count;
             let began = Instant::now();
-            let revision = kv.put(key(at), "changed").await.map_err(told)?;
-            while changes.next().await.map_err(told)? < revision {}
+            let revision = kv.put(key(at), "changed").await?;
+            while changes.next().await? < revision {}
             took.push(began.elapsed());
         }
         Ok(took)

@@ -4,6 +4,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, anyhow};
 use etcd_client::Client as Plain;
 use gocore_etcd_core::{Client, ClientConfig};
 use serde_json::{Value, json};
@@ -36,17 +37,17 @@ struct Threads {
 }
 
 impl Threads {
-    fn connect(endpoint: &str) -> Result<Threads, String> {
-        let runtime = Runtime::new().map_err(|error| error.to_string())?;
+    fn connect(endpoint: &str) -> Result<Threads> {
+        let runtime = Runtime::new()?;
         let connecting = Client::connect(ClientConfig::new([endpoint]));
-        let client = beside(|| runtime.block_on(connecting)).map_err(|error| error.to_string())?;
+        let client = beside(|| runtime.block_on(connecting))?;
         Ok(Threads { runtime: Some(runtime), client })
     }
 }
 
 impl Work for &Threads {
     fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>> {
-        let Some(runtime) = &self.runtime else { return Box::pin(async { Err("it has ended".to_owned()) }) };
+        let Some(runtime) = &self.runtime else { return Box::pin(async { Err(anyhow!("it has ended")) }) };
         let mut get = work::get(&self.client);
         // This blocks the thread, which is fine because no other side works during this round.
         Box::pin(async move { beside(|| runtime.block_on(get.round(until))) })
@@ -75,7 +76,7 @@ struct Players {
 }
 
 impl Players {
-    fn start(endpoint: &str) -> Result<Players, String> {
+    fn start(endpoint: &str) -> Result<Players> {
         let start = |name, mut command: std::process::Command, more: &[&str]| {
             command.arg(endpoint).args(more);
             Player::start(name, command)
@@ -103,12 +104,7 @@ impl Players {
 const WORKS: [(&str, &[&str]); 3] =
     [("get", &["etcetra", "etcd-client-py", "etcd3"]), ("gets", &["etcetra", "aetcd"]), ("lock", &[])];
 
-pub(crate) async fn measure(
-    endpoint: &str,
-    ours: &Client,
-    plain: &Plain,
-    time: Duration,
-) -> Result<Vec<Table>, String> {
+pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &Plain, time: Duration) -> Result<Vec<Table>> {
     let mut players = Players::start(endpoint)?;
     let threads = Threads::connect(endpoint)?;
     let mut tables = Vec::new();
@@ -156,7 +152,7 @@ fn above(whom: &str, c: f64, rust: f64) -> Aim {
 }
 
 impl Table {
-    async fn of(work: &'static str, time: Duration, mut sides: Vec<Side<'_>>) -> Result<Table, String> {
+    async fn of(work: &'static str, time: Duration, mut sides: Vec<Side<'_>>) -> Result<Table> {
         let names: Vec<_> = sides.iter().map(|(name, _)| *name).collect();
         let mut works: Vec<&mut dyn Work> = sides.iter_mut().map(|(_, work)| &mut **work as &mut dyn Work).collect();
         let samples = alternate_all(work, time, &mut works).await?;

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, anyhow};
 use etcd_client::{Client as Plain, LockOptions, ResignOptions};
 use gocore_etcd_core::{Client, Descriptor, Op, ServiceView, Txn};
 use tokio::task::JoinSet;
@@ -19,13 +20,14 @@ pub(crate) const VALUE: &str = "a value of thirty-two characters";
 const GETS: usize = 32;
 
 /// Writes the key that the gets read.
-pub(crate) async fn prepare(plain: &Plain) -> Result<(), String> {
-    plain.kv_client().put(KEY, VALUE, None).await.map(drop).map_err(told)
+pub(crate) async fn prepare(plain: &Plain) -> Result<()> {
+    plain.kv_client().put(KEY, VALUE, None).await?;
+    Ok(())
 }
 
 /// A lease for the plain client's locks. Its TTL of 24 hours is longer than the server runs.
-pub(crate) async fn lease(plain: &Plain) -> Result<i64, String> {
-    plain.lease_client().grant(24 * 3600, None).await.map(|lease| lease.id()).map_err(told)
+pub(crate) async fn lease(plain: &Plain) -> Result<i64> {
+    Ok(plain.lease_client().grant(24 * 3600, None).await.map(|lease| lease.id())?)
 }
 
 pub(crate) fn get(ours: &Client) -> impl Work {
@@ -70,7 +72,7 @@ pub(crate) fn gets(ours: &Client) -> impl Work {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let began = Instant::now();
-                    kv.get(KEY).await.map_err(told)?;
+                    kv.get(KEY).await?;
                     took.push(began.elapsed());
                 }
                 Ok(took)
@@ -89,7 +91,7 @@ pub(crate) fn plain_gets(plain: &Plain) -> impl Work {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let began = Instant::now();
-                    kv.get(KEY, None).await.map_err(told)?;
+                    kv.get(KEY, None).await?;
                     took.push(began.elapsed());
                 }
                 Ok(took)
@@ -140,8 +142,8 @@ pub(crate) fn try_lock(ours: &Client) -> impl Work {
     async move |until| {
         let attempt = async || match ours.try_lock(HELD, TTL).await {
             Ok(None) => Ok(()),
-            Ok(Some(_)) => Err("a held lock was given to another".to_owned()),
-            Err(error) => Err(error.to_string()),
+            Ok(Some(_)) => Err(anyhow!("a held lock was given to another")),
+            Err(error) => Err(error.into()),
         };
         repeat(until, attempt).await
     }
@@ -151,21 +153,21 @@ pub(crate) fn try_lock(ours: &Client) -> impl Work {
 const INSTANCES: usize = 1_000;
 
 /// A view of the service "bench", after its instances were written.
-pub(crate) async fn view(ours: &Client) -> Result<ServiceView, String> {
+pub(crate) async fn view(ours: &Client) -> Result<ServiceView> {
     view_of(ours, "bench", INSTANCES).await
 }
 
 /// A view of a service, after its instances were written. `count` is a multiple of 100.
-pub(crate) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView, String> {
+pub(crate) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView> {
     for first in (0..count).step_by(100) {
         let instance = |n: usize| {
             let value = format!(r#"{{"id":"{n}","name":"{name}","address":"10.0.0.5:{n}","metadata":{{"zone":"a"}}}}"#);
             Op::put(ours.key(["services", name, &n.to_string()]), value)
         };
-        ours.kv().commit((first..first + 100).map(instance).fold(Txn::new(), Txn::then)).await.map_err(told)?;
+        ours.kv().commit((first..first + 100).map(instance).fold(Txn::new(), Txn::then)).await?;
     }
-    let view = ours.service_view(name).map_err(told)?;
-    view.wait_synced(count).await.map_err(told)?;
+    let view = ours.service_view(name)?;
+    view.wait_synced(count).await?;
     Ok(view)
 }
 
@@ -197,12 +199,7 @@ where
     let mut tasks: JoinSet<Round> = (0..count).map(one).collect();
     let mut all = Vec::new();
     while let Some(done) = tasks.join_next().await {
-        all.extend(done.map_err(told)??);
+        all.extend(done??);
     }
     Ok(all)
-}
-
-/// An error as a text.
-pub(crate) fn told(error: impl ToString) -> String {
-    error.to_string()
 }

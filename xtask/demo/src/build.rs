@@ -3,27 +3,28 @@
 use std::env;
 use std::path::PathBuf;
 
+use anyhow::{Result, anyhow, bail};
 use gocore_etcd_tests::agents::{Built, Programs};
 use gocore_etcd_tests::skip::is_ci;
 
 /// The programs for all languages that this machine supports. In CI, a missing one is an error.
-pub(crate) fn programs() -> Result<Programs, String> {
+pub(crate) fn programs() -> Result<Programs> {
     let [agent, library, _] = files()?;
     let programs = Programs::make(&Built { agent, library })?;
     if is_ci() && !programs.missing.is_empty() {
-        return Err(format!("with CI=true it is an error that these are missing: {}", programs.missing()));
+        bail!("with CI=true it is an error that these are missing: {}", programs.missing());
     }
     Ok(programs)
 }
 
 /// The Rust agent, the C library and `gocore-etcd`. Cargo has built them beside this program, for `cargo xtask demo` or for
 /// the tests.
-pub(crate) fn files() -> Result<[PathBuf; 3], String> {
-    let own = env::current_exe().map_err(|error| error.to_string())?;
+pub(crate) fn files() -> Result<[PathBuf; 3]> {
+    let own = env::current_exe()?;
     let library = format!("deps/libgocore_etcd.{}", env::consts::DLL_EXTENSION);
     let files = ["agent", &library, "gocore-etcd"].map(|name| own.with_file_name(name));
     match files.iter().find(|file| !file.exists()) {
-        Some(missing) => Err(format!("{} is missing: `cargo xtask setup` builds it", missing.display())),
+        Some(missing) => Err(anyhow!("{} is missing: `cargo xtask setup` builds it", missing.display())),
         None => Ok(files),
     }
 }

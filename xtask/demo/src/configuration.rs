@@ -3,6 +3,7 @@
 
 use std::fs;
 
+use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -10,7 +11,6 @@ use super::environment::Environment;
 use super::output::{Output, PendingLine, Who, print_in_order};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
-use crate::Outcome;
 
 const NAME: &str = "shop";
 
@@ -18,9 +18,9 @@ const FOLLOWERS: [usize; 2] = [0, 3];
 const SAVERS: [usize; 2] = [1, 2];
 
 /// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict, String> {
+pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
-    let directory = tempfile::tempdir().map_err(|error| error.to_string())?;
+    let directory = tempfile::tempdir()?;
     let file = format!("{}/{NAME}.yaml, the base", directory.path().display());
     let overlay = format!("{}/config/{NAME}/ in etcd, on top of it", environment.prefix);
     let followers = FOLLOWERS.map(|worker| names[worker].clone()).join(" and ");
@@ -41,7 +41,7 @@ struct Configuration<'a> {
 }
 
 impl Configuration<'_> {
-    async fn begins(&mut self) -> Outcome {
+    async fn begins(&mut self) -> Result<()> {
         self.output.heading("1. Two programs read the file; nothing is in etcd yet");
         for _ in 0..=FOLLOWERS[1] {
             self.workers.start(&self.environment.prefix, &self.environment.endpoints).says("connected").await?;
@@ -59,7 +59,7 @@ impl Configuration<'_> {
         Ok(())
     }
 
-    async fn changes(&mut self) -> Outcome {
+    async fn changes(&mut self) -> Result<()> {
         self.output.heading("2. Programs in other languages change the overlay, and a person the file");
         self.save(SAVERS[0], json!({"greeting": "hello from C"})).await?;
         let first = self.both_see("greeting hello from C, port 8080").await?;
@@ -82,12 +82,12 @@ impl Configuration<'_> {
         Ok(())
     }
 
-    fn write_file(&self, content: &str) -> Outcome {
+    fn write_file(&self, content: &str) -> Result<()> {
         let path = self.directory.path().join(format!("{NAME}.yaml"));
-        fs::write(&path, content).map_err(|error| format!("{}: {error}", path.display()))
+        fs::write(&path, content).with_context(|| path.display().to_string())
     }
 
-    async fn save(&mut self, worker: usize, mut document: Value) -> Outcome {
+    async fn save(&mut self, worker: usize, mut document: Value) -> Result<()> {
         let shown = document.to_string();
         document["do"] = "save_config".into();
         document["name"] = NAME.into();
@@ -99,7 +99,7 @@ impl Configuration<'_> {
     }
 
     /// Waits until both followers have this configuration. Returns false if one of them had the refused configuration.
-    async fn both_see(&mut self, expected: &str) -> Result<bool, String> {
+    async fn both_see(&mut self, expected: &str) -> Result<bool> {
         let mut lines = Vec::<PendingLine>::new();
         for worker in FOLLOWERS {
             loop {
@@ -118,7 +118,7 @@ impl Configuration<'_> {
         Ok(true)
     }
 
-    async fn ends(mut self) -> Result<Verdict, String> {
+    async fn ends(mut self) -> Result<Verdict> {
         self.workers.leave().await?;
         // The configuration outlives the programs, so it must be deleted here.
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;

@@ -1,6 +1,7 @@
 //! The second act, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and the
 //! fourth proclaims a new identity and resigns. A process that is not a candidate observes all of it.
 
+use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;
 use gocore_etcd_tests::process::Event;
 use serde_json::json;
@@ -11,7 +12,6 @@ use super::output::{Output, PendingLine, print_in_order};
 use super::scenario::{Scenario, TTL};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, time};
-use crate::Outcome;
 
 const KILLED: usize = 0;
 const RESIGNS: usize = 1;
@@ -26,7 +26,7 @@ const OBSERVED: &str = "observed";
 type Leader = Option<(String, i64)>;
 
 /// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict, String> {
+pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let told = format!("{}, with a TTL of {} s", environment.key(&ELECTION), TTL.as_secs());
     let (candidates, observer) = (names[..OBSERVER].join(", "), format!("{}, not a candidate", names[OBSERVER]));
@@ -49,7 +49,7 @@ struct Election<'a> {
 }
 
 impl Election<'_> {
-    async fn all_campaign(&mut self) -> Outcome {
+    async fn all_campaign(&mut self) -> Result<()> {
         self.scenario.output.heading("1. One observes, and all others campaign, one after the other");
         self.scenario.start_all(CUT).await?;
         self.scenario.workers.worker(OBSERVER).ask(json!({"do": "observe", "key": ELECTION.key}))?;
@@ -63,7 +63,7 @@ impl Election<'_> {
         Ok(())
     }
 
-    async fn leaders_come_and_go(&mut self) -> Outcome {
+    async fn leaders_come_and_go(&mut self) -> Result<()> {
         let (output, cut) = (self.scenario.output, self.scenario.name(CUT));
         output.heading("2. The leader is killed");
         let leads = self.scenario.dies(KILLED, RESIGNS).await?;
@@ -81,7 +81,7 @@ impl Election<'_> {
         self.scenario.comes_back(CUT).await
     }
 
-    async fn one_proclaims_and_resigns(&mut self) -> Outcome {
+    async fn one_proclaims_and_resigns(&mut self) -> Result<()> {
         self.scenario.output.heading("5. The last leader proclaims a new identity, then resigns");
         let identity = format!("{}, ready for work", self.scenario.identity(LAST));
         let proclaims = self.scenario.at(boottime(), LAST).reads(format!("proclaims \"{identity}\""));
@@ -100,7 +100,7 @@ impl Election<'_> {
     }
 
     /// Expects the observer to see that this candidate leads, which `leads` reports.
-    async fn is_seen(&mut self, candidate: usize, leads: PendingLine) -> Outcome {
+    async fn is_seen(&mut self, candidate: usize, leads: PendingLine) -> Result<()> {
         let leader = (self.scenario.identity(candidate), self.token());
         self.observer_sees(Some(leader), leads).await
     }
@@ -111,14 +111,14 @@ impl Election<'_> {
     }
 
     /// Expects the observer to see a change, and prints it together with the change itself.
-    async fn observer_sees(&mut self, leader: Leader, change: PendingLine) -> Outcome {
+    async fn observer_sees(&mut self, leader: Leader, change: PendingLine) -> Result<()> {
         self.leaders.push(leader);
         let sees = self.next_seen().await?;
         print_in_order([change, sees]);
         Ok(())
     }
 
-    async fn next_seen(&mut self) -> Result<PendingLine, String> {
+    async fn next_seen(&mut self) -> Result<PendingLine> {
         let event = self.scenario.workers.worker(OBSERVER).says(OBSERVED).await?;
         let line = self.scenario.at(time(&event), OBSERVER);
         let leader = leader(&event);
@@ -133,7 +133,7 @@ impl Election<'_> {
         Ok(told)
     }
 
-    async fn ends(mut self) -> Result<Verdict, String> {
+    async fn ends(mut self) -> Result<Verdict> {
         let last_words = self.scenario.ends().await?;
         self.seen.extend(last_words[OBSERVER].iter().filter(|event| event.name() == OBSERVED).map(leader));
         let tokens = |(_, token): &(String, i64)| token.to_string();

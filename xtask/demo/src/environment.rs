@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow, bail};
 use etcd_client::{Client, ConnectOptions, DeleteOptions, EventType, GetOptions, SortOrder, SortTarget, WatchOptions};
 use gocore_etcd_tests::clock::boottime;
 use gocore_etcd_tests::{Proxy, Server, ServerOptions};
@@ -17,7 +18,6 @@ use super::contest::Contest;
 use super::output::Who;
 use super::verdict::Verdict;
 use super::workers::Workers;
-use crate::Outcome;
 
 /// How long etcd may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,7 +54,7 @@ pub(crate) struct Deletion {
 
 impl Environment {
     /// Starts a private etcd, or connects to the user's.
-    pub(crate) async fn set(options: &Options) -> Result<Environment, String> {
+    pub(crate) async fn set(options: &Options) -> Result<Environment> {
         let (endpoints, private) = if options.endpoints.is_empty() {
             // With fsync and etcd's default timing, as users run it.
             let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
@@ -63,16 +63,16 @@ impl Environment {
             (options.endpoints.clone(), None)
         };
         let connect = ConnectOptions::new().with_connect_timeout(TIMEOUT).with_timeout(TIMEOUT);
-        let unreachable = |error| format!("no etcd answers at {}: {error}", endpoints.join(", "));
-        let client = Client::connect(&endpoints, Some(connect)).await.map_err(unreachable)?;
-        let version = client.maintenance_client().status().await.map_err(unreachable)?.version().to_owned();
+        let unreachable = || format!("no etcd answers at {}", endpoints.join(", "));
+        let client = Client::connect(&endpoints, Some(connect)).await.with_context(unreachable)?;
+        let version = client.maintenance_client().status().await.with_context(unreachable)?.version().to_owned();
         let (etcd, parent) = match &private {
             Some(server) => (format!("{}, private, on {}", server.etcd(), endpoints[0]), "/go-core".to_owned()),
             None => (format!("etcd {version}, yours, on {}", endpoints.join(", ")), unique()),
         };
         let prefix = format!("{}{parent}", options.prefix);
         let proxy = Proxy::start(reachable(&endpoints[0]).await?);
-        let cache = tempfile::tempdir().map_err(|error| error.to_string())?;
+        let cache = tempfile::tempdir()?;
         Ok(Environment { etcd, endpoints, proxy, prefix, cache, client, private })
     }
 
@@ -82,9 +82,9 @@ impl Environment {
     }
 
     /// The contenders in the queue, in order of arrival.
-    pub(crate) async fn queue(&self, contest: &str) -> Result<Vec<Contender>, String> {
+    pub(crate) async fn queue(&self, contest: &str) -> Result<Vec<Contender>> {
         let options = GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend);
-        let answer = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.map_err(told)?;
+        let answer = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.context("etcd")?;
         let contender = |kv: &etcd_client::KeyValue| Contender {
             key: String::from_utf8_lossy(kv.key()).into_owned(),
             revision: kv.create_revision(),
@@ -94,43 +94,44 @@ impl Environment {
     }
 
     /// The TTL that etcd has granted to a lease.
-    pub(crate) async fn granted(&self, lease: i64) -> Result<Duration, String> {
-        let answer = self.client.lease_client().time_to_live(lease, None).await.map_err(told)?;
+    pub(crate) async fn granted(&self, lease: i64) -> Result<Duration> {
+        let answer = self.client.lease_client().time_to_live(lease, None).await.context("etcd")?;
         Ok(Duration::from_secs(answer.granted_ttl().try_into().unwrap_or(0)))
     }
 
     /// The value of a key and its mod revision.
-    pub(crate) async fn read(&self, key: &str) -> Result<(String, i64), String> {
-        let answer = self.client.kv_client().get(key, None).await.map_err(told)?;
-        let kv = answer.kvs().first().ok_or_else(|| format!("{key} is not in etcd"))?;
+    pub(crate) async fn read(&self, key: &str) -> Result<(String, i64)> {
+        let answer = self.client.kv_client().get(key, None).await.context("etcd")?;
+        let kv = answer.kvs().first().with_context(|| format!("{key} is not in etcd"))?;
         Ok((String::from_utf8_lossy(kv.value()).into_owned(), kv.mod_revision()))
     }
 
-    pub(crate) async fn delete(&self, key: &str) -> Outcome {
-        self.client.kv_client().delete(key, None).await.map(drop).map_err(told)
+    pub(crate) async fn delete(&self, key: &str) -> Result<()> {
+        self.client.kv_client().delete(key, None).await.map(drop).context("etcd")
     }
 
-    pub(crate) async fn delete_below(&self, prefix: &str) -> Outcome {
+    pub(crate) async fn delete_below(&self, prefix: &str) -> Result<()> {
         let below = DeleteOptions::new().with_prefix();
-        self.client.kv_client().delete(prefix, Some(below)).await.map(drop).map_err(told)
+        self.client.kv_client().delete(prefix, Some(below)).await.map(drop).context("etcd")
     }
 
     /// The remaining keys below the prefix and, in a private etcd, the remaining leases.
-    pub(crate) async fn left(&self) -> Result<Vec<String>, String> {
+    pub(crate) async fn left(&self) -> Result<Vec<String>> {
         let below = GetOptions::new().with_prefix().with_keys_only();
-        let found = self.client.kv_client().get(format!("{}/", self.prefix), Some(below)).await.map_err(told)?;
+        let found = self.client.kv_client().get(format!("{}/", self.prefix), Some(below)).await.context("etcd")?;
         let mut left: Vec<_> = found.kvs().iter().map(|kv| String::from_utf8_lossy(kv.key()).into_owned()).collect();
         if self.private.is_some() {
-            let leases = self.client.lease_client().leases().await.map_err(told)?;
+            let leases = self.client.lease_client().leases().await.context("etcd")?;
             left.extend(leases.leases().iter().map(|lease| format!("lease {:x}", lease.id())));
         }
         Ok(left)
     }
 
     /// Watches for deletions of contenders, from now on.
-    pub(crate) async fn deletions(&self, contest: &str) -> Result<Deletions, String> {
+    pub(crate) async fn deletions(&self, contest: &str) -> Result<Deletions> {
         let options = WatchOptions::new().with_prefix();
-        let mut stream = self.client.watch_client().watch(format!("{contest}/"), Some(options)).await.map_err(told)?;
+        let mut stream =
+            self.client.watch_client().watch(format!("{contest}/"), Some(options)).await.context("etcd")?;
         let (sender, seen) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Ok(Some(answer)) = stream.message().await {
@@ -150,7 +151,7 @@ impl Environment {
 
     /// Restarts a private etcd. With the user's etcd, breaks all connections through the proxy. Returns who did it and
     /// a description.
-    pub(crate) async fn interrupt(&mut self) -> Result<(Who, &'static str), String> {
+    pub(crate) async fn interrupt(&mut self) -> Result<(Who, &'static str)> {
         if self.private.is_none() {
             self.proxy.drop_connections();
             return Ok((Who::Network, "breaks every connection through the proxy"));
@@ -171,7 +172,7 @@ impl Environment {
     }
 
     /// Ends what [`stop`](Self::stop) has done.
-    pub(crate) async fn resume(&mut self) -> Result<(Who, &'static str), String> {
+    pub(crate) async fn resume(&mut self) -> Result<(Who, &'static str)> {
         if self.private.is_some() {
             self.restart().await?;
             return Ok((Who::Etcd, "is started again"));
@@ -181,23 +182,23 @@ impl Environment {
     }
 
     /// Waits until the programs have kept this many files.
-    pub(crate) async fn until_cached(&self, files: usize) -> Outcome {
+    pub(crate) async fn until_cached(&self, files: usize) -> Result<()> {
         let end = boottime() + 4 * TIMEOUT;
         loop {
-            let entries = std::fs::read_dir(self.cache.path()).map_err(|error| error.to_string())?;
+            let entries = std::fs::read_dir(self.cache.path())?;
             let kept = entries.flatten().filter(|entry| entry.path().extension().is_some_and(|name| name == "cache"));
             if kept.count() >= files {
                 return Ok(());
             }
             if boottime() > end {
-                return Err("the programs have kept nothing for a start without etcd".to_owned());
+                bail!("the programs have kept nothing for a start without etcd");
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 
     /// Starts the private etcd, and kills it first if it runs.
-    async fn restart(&mut self) -> Outcome {
+    async fn restart(&mut self) -> Result<()> {
         if let Some(server) = &mut self.private {
             server.restart().await;
         }
@@ -205,14 +206,14 @@ impl Environment {
         let end = boottime() + 4 * TIMEOUT;
         while let Err(error) = self.client.maintenance_client().status().await {
             if boottime() > end {
-                return Err(told(error));
+                return Err(error).context("etcd");
             }
         }
         Ok(())
     }
 
     /// Adds to the verdict whether the act has left anything in etcd.
-    pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Outcome {
+    pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Result<()> {
         let left = self.left().await?;
         let seen = if left.is_empty() { "no key, no lease".to_owned() } else { left.join(", ") };
         verdict.add("nothing is left in etcd", left.is_empty(), seen);
@@ -220,7 +221,7 @@ impl Environment {
     }
 
     /// Ends the workers and removes everything that they have left in etcd.
-    pub(crate) async fn clear(self, mut workers: Workers) -> Outcome {
+    pub(crate) async fn clear(self, mut workers: Workers) -> Result<()> {
         if self.private.is_some() {
             // A private etcd is removed completely.
             return Ok(());
@@ -232,7 +233,7 @@ impl Environment {
         let swept = self.sweep().await;
         workers.ended().await;
         let swept = swept.and(self.sweep().await);
-        swept.map_err(|error| format!("keys may be left below {}: {error}", self.prefix))
+        swept.with_context(|| format!("keys may be left below {}", self.prefix))
     }
 
     /// Revokes the leases of all keys below the prefix, and deletes keys without a lease.
@@ -254,17 +255,17 @@ pub(crate) struct Deletions(mpsc::UnboundedReceiver<Deletion>);
 
 impl Deletions {
     /// Waits until this key is deleted.
-    pub(crate) async fn of(&mut self, key: &str) -> Result<Deletion, String> {
+    pub(crate) async fn of(&mut self, key: &str) -> Result<Deletion> {
         let gone = async {
             while let Some(deletion) = self.0.recv().await {
                 if deletion.key == key {
                     return Ok(deletion);
                 }
             }
-            Err(format!("the watch that waits for the end of {key} broke"))
+            Err(anyhow!("the watch that waits for the end of {key} broke"))
         };
         let limit = 4 * TIMEOUT;
-        timeout(limit, gone).await.unwrap_or_else(|_| Err(format!("{key} is still there after {limit:?}")))
+        timeout(limit, gone).await.unwrap_or_else(|_| Err(anyhow!("{key} is still there after {limit:?}")))
     }
 }
 
@@ -274,16 +275,12 @@ fn unique() -> String {
 }
 
 /// Returns the address that accepts connections, because a name such as `localhost` may have two.
-async fn reachable(endpoint: &str) -> Result<SocketAddr, String> {
-    let addresses = lookup_host(endpoint).await.map_err(|error| format!("{endpoint}: {error}"))?;
+async fn reachable(endpoint: &str) -> Result<SocketAddr> {
+    let addresses = lookup_host(endpoint).await.with_context(|| endpoint.to_string())?;
     for address in addresses {
         if let Ok(Ok(_)) = timeout(TIMEOUT, TcpStream::connect(address)).await {
             return Ok(address);
         }
     }
-    Err(format!("nothing answers at {endpoint}; the demo needs the first endpoint, so name one that works first"))
-}
-
-fn told(error: etcd_client::Error) -> String {
-    format!("etcd: {error}")
+    Err(anyhow!("nothing answers at {endpoint}; the demo needs the first endpoint, so name one that works first"))
 }

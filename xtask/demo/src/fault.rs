@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;
 
 use super::output::{PendingLine, Who, millis};
 use super::scenario::Scenario;
 use super::workers::{text, time};
-use crate::Outcome;
 
 /// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
 /// a proposal; the rest is a margin for busy machines.
@@ -15,7 +15,7 @@ const EXPIRY: Duration = Duration::from_secs(2);
 
 impl Scenario<'_> {
     /// Kills the worker that owns the lock or leads, and waits until the next one does.
-    pub(crate) async fn dies(&mut self, worker: usize, next: usize) -> Result<PendingLine, String> {
+    pub(crate) async fn dies(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let owner = self.owner().await?;
         let granted = self.environment.granted(owner.lease).await?;
         let killed = boottime();
@@ -33,7 +33,7 @@ impl Scenario<'_> {
     }
 
     /// Cuts off a worker that is connected through the proxy, and waits until the next one owns the lock or leads.
-    pub(crate) async fn is_cut_off(&mut self, worker: usize, next: usize) -> Result<PendingLine, String> {
+    pub(crate) async fn is_cut_off(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let (name, words) = (self.name(worker), &self.contest.words);
         let owner = self.owner().await?;
         self.environment.proxy.black_hole();
@@ -57,7 +57,7 @@ impl Scenario<'_> {
     }
 
     /// Restores the network. The worker then tries a write with its old token, which etcd must refuse.
-    pub(crate) async fn comes_back(&mut self, worker: usize) -> Outcome {
+    pub(crate) async fn comes_back(&mut self, worker: usize) -> Result<()> {
         self.environment.proxy.pass();
         self.output.now(Who::Network).says("lets all packets through again");
         let before = self.environment.read(&self.result).await?;

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Result, anyhow};
 use tokio::time::sleep;
 
 use super::contest::LOCK;
@@ -11,7 +12,6 @@ use super::output::Output;
 use super::scenario::{Scenario, TTL};
 use super::verdict::Verdict;
 use super::workers::Workers;
-use crate::Outcome;
 
 /// Longer than the TTL, to show that a living owner keeps the lock.
 const HOLD: Duration = Duration::from_secs(3);
@@ -22,7 +22,7 @@ pub(crate) async fn play(
     workers: &mut Workers,
     missing: &str,
     output: &Output,
-) -> Result<Verdict, String> {
+) -> Result<Verdict> {
     let told = format!("{}, with a TTL of {} s", environment.key(&LOCK), TTL.as_secs());
     let each =
         format!("{}: each is a process that uses the library like any other program", workers.names().join(", "));
@@ -60,7 +60,7 @@ pub(crate) async fn play(
     Ok(scenario.verdict)
 }
 
-async fn all_contend(scenario: &mut Scenario<'_>, cut: usize, last: usize) -> Outcome {
+async fn all_contend(scenario: &mut Scenario<'_>, cut: usize, last: usize) -> Result<()> {
     scenario.output.heading("1. All ask for the same lock, one after the other");
     scenario.start_all(cut).await?;
     scenario.takes(0).await?.print();
@@ -70,10 +70,10 @@ async fn all_contend(scenario: &mut Scenario<'_>, cut: usize, last: usize) -> Ou
     keeps_it(scenario, 0).await
 }
 
-async fn keeps_it(scenario: &mut Scenario<'_>, worker: usize) -> Outcome {
+async fn keeps_it(scenario: &mut Scenario<'_>, worker: usize) -> Result<()> {
     sleep(HOLD).await;
     let (held, at) = scenario.has_it(worker).await?;
     let says = if held { "still holds the lock, after more than its TTL" } else { "no longer holds the lock" };
     scenario.at(at, worker).says(says);
-    if held { Ok(()) } else { Err(format!("{} lost its lock although nothing had failed", scenario.name(worker))) }
+    if held { Ok(()) } else { Err(anyhow!("{} lost its lock although nothing had failed", scenario.name(worker))) }
 }

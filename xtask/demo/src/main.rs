@@ -30,6 +30,7 @@ mod workers;
 use std::path::Path;
 use std::process::ExitCode;
 
+use anyhow::{Result, anyhow, bail};
 use clap::Parser;
 use gocore_etcd_tests::Etcd;
 use gocore_etcd_tests::agents::Programs;
@@ -42,20 +43,17 @@ use workers::Workers;
 
 const INTERRUPTED: &str = "interrupted; nothing is left behind";
 
-/// The result of a step. The error is shown to the user.
-type Outcome = Result<(), String>;
-
 fn main() -> ExitCode {
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("xtask demo: {why}");
+            eprintln!("xtask demo: {why:#}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn run(options: &Options) -> Outcome {
+fn run(options: &Options) -> Result<()> {
     if options.setup {
         return setup::run();
     }
@@ -65,7 +63,7 @@ fn run(options: &Options) -> Outcome {
     }
     let programs = build::programs()?;
     let [.., command_line] = build::files()?;
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())?;
+    let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(play(options, programs, &command_line))
 }
 
@@ -93,11 +91,11 @@ fn endpoint(argument: &str) -> Result<String, &'static str> {
 }
 
 /// Runs the demo. A signal ends it at any time; everything it has created is removed in each case.
-async fn play(options: &Options, programs: Programs, command_line: &Path) -> Outcome {
+async fn play(options: &Options, programs: Programs, command_line: &Path) -> Result<()> {
     let mut signals = Signals::listen()?;
     let mut environment = tokio::select! {
         environment = Environment::set(options) => environment?,
-        () = signals.any() => return Err(INTERRUPTED.to_owned()),
+        () = signals.any() => bail!(INTERRUPTED),
     };
     let missing = programs.missing();
     let mut workers = Workers::of(programs.here);
@@ -106,7 +104,7 @@ async fn play(options: &Options, programs: Programs, command_line: &Path) -> Out
         outcome = acts(&mut environment, &mut workers, &missing, command_line, &output) => outcome,
         () = signals.any() => {
             output.interrupted();
-            Err(INTERRUPTED.to_owned())
+            Err(anyhow!(INTERRUPTED))
         }
     };
     let cleared = environment.clear(workers).await;
@@ -123,7 +121,7 @@ async fn acts(
     missing: &str,
     command_line: &Path,
     output: &Output,
-) -> Outcome {
+) -> Result<()> {
     let first = lock::play(environment, workers, missing, output).await?.print(output);
     let second = election::play(environment, workers, output).await?.print(output);
     let third = services::play(environment, workers, output).await?.print(output);
@@ -137,10 +135,9 @@ async fn acts(
 struct Signals([Signal; 3]);
 
 impl Signals {
-    fn listen() -> Result<Signals, String> {
-        let listen = |kind| signal(kind).map_err(|error| error.to_string());
+    fn listen() -> Result<Signals> {
         let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-        let [interrupt, terminate, hangup] = kinds.map(listen);
+        let [interrupt, terminate, hangup] = kinds.map(signal);
         Ok(Signals([interrupt?, terminate?, hangup?]))
     }
 

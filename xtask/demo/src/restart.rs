@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;
 use serde_json::json;
 
@@ -10,7 +11,6 @@ use super::environment::Environment;
 use super::output::{Output, Who};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
-use crate::Outcome;
 
 const NAME: &str = "shop";
 const INSTANCE: &str = "shop-1 at 10.0.0.1:8080";
@@ -21,11 +21,7 @@ const SERVER: usize = 0;
 const CALLERS: std::ops::Range<usize> = 1..5;
 
 /// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(
-    environment: &mut Environment,
-    workers: &mut Workers,
-    output: &Output,
-) -> Result<Verdict, String> {
+pub(crate) async fn play(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let (cache, callers) = (environment.cache.path().display().to_string(), names[CALLERS].join(", "));
     let facts = [("cache_dir", cache.as_str()), ("service", &names[SERVER]), ("callers", &callers)];
@@ -45,7 +41,7 @@ struct Restart<'a> {
 }
 
 impl Restart<'_> {
-    async fn all_start(&mut self) -> Outcome {
+    async fn all_start(&mut self) -> Result<()> {
         self.output.heading("1. One program offers a service, the others call it");
         self.workers.start(&self.environment.prefix, &self.environment.endpoints).says("connected").await?;
         self.save(9090).await?;
@@ -64,7 +60,7 @@ impl Restart<'_> {
         self.environment.until_cached(2).await
     }
 
-    async fn callers_start_again(&mut self) -> Outcome {
+    async fn callers_start_again(&mut self) -> Result<()> {
         self.output.heading("2. etcd is stopped, and the callers are killed and start again");
         let (who, says) = self.environment.stop();
         self.output.now(who).says(says);
@@ -83,7 +79,7 @@ impl Restart<'_> {
         Ok(())
     }
 
-    async fn etcd_is_back(&mut self) -> Outcome {
+    async fn etcd_is_back(&mut self) -> Result<()> {
         self.output.heading("3. etcd is back, and the configuration changes");
         let (who, says) = self.environment.resume().await?;
         self.output.now(who).says(says);
@@ -101,7 +97,7 @@ impl Restart<'_> {
         Ok(())
     }
 
-    async fn save(&mut self, port: u16) -> Outcome {
+    async fn save(&mut self, port: u16) -> Result<()> {
         self.workers.worker(SERVER).ask(json!({"do": "save_config", "name": NAME, "port": port}))?;
         let saved = self.workers.worker(SERVER).says("saved").await?;
         let line = self.output.at(time(&saved), Who::Worker(SERVER)).revision(number(&saved, "revision"));
@@ -110,7 +106,7 @@ impl Restart<'_> {
     }
 
     /// Whether a program that has just started has the configuration and an instance to call.
-    async fn serves(&mut self, worker: usize, port: u16) -> Result<bool, String> {
+    async fn serves(&mut self, worker: usize, port: u16) -> Result<bool> {
         let path = self.environment.cache.path().join("files");
         self.workers.worker(worker).ask(json!({"do": "configure", "name": NAME, "path": path}))?;
         let configured = self.workers.worker(worker).says("configured").await?;
@@ -124,7 +120,7 @@ impl Restart<'_> {
         Ok(is.ends_with(&format!("port {port}")) && instance == INSTANCE)
     }
 
-    async fn ends(mut self) -> Result<Verdict, String> {
+    async fn ends(mut self) -> Result<Verdict> {
         self.workers.leave().await?;
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
         self.environment.nothing_is_left(&mut self.verdict).await?;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Result, bail};
 use gocore_etcd_tests::clock::boottime;
 use gocore_etcd_tests::process::Event;
 use serde_json::{Value, json};
@@ -12,7 +13,6 @@ use super::environment::{Contender, Deletions, Environment};
 use super::output::{Line, Output, PendingLine, Who, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, time};
-use crate::Outcome;
 
 /// The shortest TTL that etcd grants with its default timing. It keeps the demo short.
 pub(crate) const TTL: Duration = Duration::from_secs(2);
@@ -49,7 +49,7 @@ impl<'a> Scenario<'a> {
         workers: &'a mut Workers,
         output: &'a Output,
         contest: &'static Contest,
-    ) -> Result<Scenario<'a>, String> {
+    ) -> Result<Scenario<'a>> {
         let key = environment.key(contest);
         let deletions = environment.deletions(&key).await?;
         let result = format!("{}/{}", environment.prefix, contest.result);
@@ -68,7 +68,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// Starts all workers. The worker `proxied` connects through the proxy.
-    pub(crate) async fn start_all(&mut self, proxied: usize) -> Outcome {
+    pub(crate) async fn start_all(&mut self, proxied: usize) -> Result<()> {
         let proxy = [self.environment.proxy.endpoint()];
         for worker in 0..self.workers.names().len() {
             self.start(worker, if worker == proxied { &proxy } else { &self.environment.endpoints }).await?;
@@ -76,7 +76,7 @@ impl<'a> Scenario<'a> {
         Ok(())
     }
 
-    async fn start(&mut self, worker: usize, endpoints: &[String]) -> Outcome {
+    async fn start(&mut self, worker: usize, endpoints: &[String]) -> Result<()> {
         let process = self.workers.start(&self.environment.prefix, endpoints);
         let pid = process.pid();
         process.says("connected").await?;
@@ -87,7 +87,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// The first contender acquires at once.
-    pub(crate) async fn takes(&mut self, worker: usize) -> Result<PendingLine, String> {
+    pub(crate) async fn takes(&mut self, worker: usize) -> Result<PendingLine> {
         self.contend(worker)?;
         let won = self.workers.worker(worker).says(self.contest.agent.won).await?;
         let own = self.owner().await?;
@@ -97,14 +97,14 @@ impl<'a> Scenario<'a> {
     }
 
     /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
-    pub(crate) async fn waits(&mut self, worker: usize) -> Outcome {
+    pub(crate) async fn waits(&mut self, worker: usize) -> Result<()> {
         self.contend(worker)?;
         self.workers.worker(worker).says(self.contest.agent.contends).await?;
         let last = self.arrivals.last().map_or(0, |(last, _)| *last);
         let queue = self.until_queued(self.arrivals.len() + 1).await?;
-        let [.., before, mine] = &queue[..] else { return Err("nobody is before it".to_owned()) };
+        let [.., before, mine] = &queue[..] else { bail!("nobody is before it") };
         if queue.len() > self.arrivals.len() + 1 {
-            return Err("another program is in the queue".to_owned());
+            bail!("another program is in the queue");
         }
         let (own, watched) = (self.short(&mine.key), self.short(&before.key));
         let says = format!("waits as {own}; watches one key, that of {} before it: {watched}", self.name(last));
@@ -113,7 +113,7 @@ impl<'a> Scenario<'a> {
         Ok(())
     }
 
-    fn contend(&mut self, worker: usize) -> Outcome {
+    fn contend(&mut self, worker: usize) -> Result<()> {
         let Contest { key, agent, .. } = self.contest;
         let mut command = json!({"do": agent.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
         if self.contest.identified {
@@ -135,14 +135,14 @@ impl<'a> Scenario<'a> {
     }
 
     /// Asks the worker whether it still owns the lock or leads.
-    pub(crate) async fn has_it(&mut self, worker: usize) -> Result<(bool, Duration), String> {
+    pub(crate) async fn has_it(&mut self, worker: usize) -> Result<(bool, Duration)> {
         let Contest { agent, .. } = self.contest;
         self.workers.worker(worker).ask(json!({"do": agent.ask}))?;
         let answer = self.workers.worker(worker).says(agent.answer).await?;
         Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), time(&answer)))
     }
 
-    pub(crate) async fn writes(&mut self, worker: usize) -> Outcome {
+    pub(crate) async fn writes(&mut self, worker: usize) -> Result<()> {
         let value = format!("by {}", self.name(worker));
         let write = self.put(&value);
         self.workers.worker(worker).ask(write)?;
@@ -158,7 +158,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// The worker releases, and the next one acquires.
-    pub(crate) async fn gives_on(&mut self, worker: usize, next: usize) -> Result<PendingLine, String> {
+    pub(crate) async fn gives_on(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let released = boottime();
         self.gives_back(worker)?.print();
         let Contest { agent, words, .. } = self.contest;
@@ -170,7 +170,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// Tells the worker to release.
-    pub(crate) fn gives_back(&mut self, worker: usize) -> Result<PendingLine, String> {
+    pub(crate) fn gives_back(&mut self, worker: usize) -> Result<PendingLine> {
         let Contest { agent, words, .. } = self.contest;
         let told = self.output.now(Who::Worker(worker)).reads(words.gives_it_back);
         self.workers.worker(worker).ask(json!({"do": agent.give_back}))?;
@@ -178,12 +178,12 @@ impl<'a> Scenario<'a> {
     }
 
     /// The key of the current owner.
-    pub(crate) async fn owner(&self) -> Result<Contender, String> {
+    pub(crate) async fn owner(&self) -> Result<Contender> {
         Ok(self.until_queued(1).await?.swap_remove(0))
     }
 
     /// Waits until the queue has this many members, and returns it.
-    async fn until_queued(&self, members: usize) -> Result<Vec<Contender>, String> {
+    async fn until_queued(&self, members: usize) -> Result<Vec<Contender>> {
         let end = boottime() + Duration::from_secs(20);
         loop {
             let queue = self.environment.queue(&self.key).await?;
@@ -191,7 +191,7 @@ impl<'a> Scenario<'a> {
                 return Ok(queue);
             }
             if boottime() > end {
-                return Err(format!("{} of {members} contenders are in etcd", queue.len()));
+                bail!("{} of {members} contenders are in etcd", queue.len());
             }
             sleep(Duration::from_millis(5)).await;
         }
@@ -204,7 +204,7 @@ impl<'a> Scenario<'a> {
 
     /// Ends the act: closes all workers and adds the promises about the whole act to the verdict. Returns the workers'
     /// remaining events.
-    pub(crate) async fn ends(&mut self) -> Result<Vec<Vec<Event>>, String> {
+    pub(crate) async fn ends(&mut self) -> Result<Vec<Vec<Event>>> {
         self.turns.sort_by_key(|turn| turn.since);
         let turns: Vec<_> = self.turns.iter().map(|Turn { worker, token, .. }| (*worker, *token)).collect();
         let names: Vec<_> = turns.iter().map(|(worker, _)| self.name(*worker)).collect();

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use anyhow::{Result, bail};
 use gocore_etcd_tests::clock::boottime;
 use gocore_etcd_tests::process::Event;
 use serde_json::json;
@@ -12,7 +13,6 @@ use super::environment::Environment;
 use super::output::{Output, Who, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
-use crate::Outcome;
 
 const SERVICE: &str = "shop";
 
@@ -31,11 +31,7 @@ const TTL: Duration = Duration::from_secs(15);
 const EXPIRY: Duration = Duration::from_secs(2);
 
 /// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(
-    environment: &mut Environment,
-    workers: &mut Workers,
-    output: &Output,
-) -> Result<Verdict, String> {
+pub(crate) async fn play(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let service =
         format!("{}/services/{SERVICE}, one key for each instance, under a lease of its own", environment.prefix);
@@ -59,7 +55,7 @@ struct Services<'a> {
 }
 
 impl Services<'_> {
-    async fn all_register(&mut self) -> Outcome {
+    async fn all_register(&mut self) -> Result<()> {
         self.output.heading("1. One watches, all others register");
         // All connect through the proxy. If etcd is the user's own, it cannot be restarted, but these connections can
         // be broken.
@@ -83,7 +79,7 @@ impl Services<'_> {
         Ok(())
     }
 
-    async fn instances_go(&mut self) -> Outcome {
+    async fn instances_go(&mut self) -> Result<()> {
         self.output.heading("2. One is killed, one deregisters");
         let killed = boottime();
         self.workers.worker(KILLED).kill();
@@ -105,7 +101,7 @@ impl Services<'_> {
         Ok(())
     }
 
-    async fn etcd_is_interrupted(&mut self) -> Outcome {
+    async fn etcd_is_interrupted(&mut self) -> Result<()> {
         self.output.heading("3. etcd is interrupted, and an instance changes its address");
         let (who, says) = self.environment.interrupt().await?;
         self.output.now(who).says(says);
@@ -124,7 +120,7 @@ impl Services<'_> {
     }
 
     /// Checks that the watcher's next event is this one, and returns the time at which the watcher received it.
-    async fn watcher_sees(&mut self, kind: &str, worker: usize) -> Result<Duration, String> {
+    async fn watcher_sees(&mut self, kind: &str, worker: usize) -> Result<Duration> {
         let event = self.workers.worker(WATCHER).says("service").await?;
         let (seen, id) = (text(&event, "type").to_owned(), text(&event, "id").to_owned());
         let address = text(&event, "address").to_owned();
@@ -137,12 +133,12 @@ impl Services<'_> {
         }
         let expected = self.id(worker);
         if (seen.as_str(), &id) != (kind, &expected) {
-            return Err(format!("the watcher should have seen: {kind} {expected}"));
+            bail!("the watcher should have seen: {kind} {expected}");
         }
         Ok(time(&event))
     }
 
-    async fn ends(mut self) -> Result<Verdict, String> {
+    async fn ends(mut self) -> Result<Verdict> {
         self.workers.worker(STAYS).ask(json!({"do": "discover", "name": SERVICE}))?;
         let found: Event = self.workers.worker(STAYS).says("instances").await?;
         let picture: Vec<_> = self.picture.iter().map(|(id, address)| format!("{id}={address}")).collect();

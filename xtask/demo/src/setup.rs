@@ -3,12 +3,12 @@
 use std::env;
 use std::process::Command;
 
+use anyhow::{Context, Result};
 use gocore_etcd_tests::Etcd;
 
-use crate::Outcome;
 use crate::build;
 
-pub(crate) fn run() -> Outcome {
+pub(crate) fn run() -> Result<()> {
     println!("{}", version("rustc")?);
     // PROTOC is set by .cargo/config.toml. It works, because this program was built with it.
     println!("protoc: {}", version(&env::var("PROTOC").unwrap_or_else(|_| "protoc".into()))?);
@@ -22,7 +22,7 @@ pub(crate) fn run() -> Outcome {
     Ok(())
 }
 
-fn version(program: &str) -> Result<String, String> {
-    let output = Command::new(program).arg("--version").output().map_err(|error| format!("{program}: {error}"))?;
+fn version(program: &str) -> Result<String> {
+    let output = Command::new(program).arg("--version").output().with_context(|| program.to_string())?;
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }

@@ -3,32 +3,31 @@
 use std::path::Path;
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Descriptor, Error};
+use anyhow::{Context, Result, bail};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor};
 use tokio::process::Command;
 
 use super::environment::Environment;
 use super::output::Output;
-use crate::Outcome;
 
 const TTL: Duration = Duration::from_secs(15);
 
-pub(crate) async fn play(environment: &Environment, program: &Path, output: &Output) -> Outcome {
-    let told = |error: Error| error.to_string();
+pub(crate) async fn play(environment: &Environment, program: &Path, output: &Output) -> Result<()> {
     let config = ClientConfig::new(environment.endpoints.clone()).prefix(&environment.prefix);
-    let client = Client::connect(config).await.map_err(told)?;
+    let client = Client::connect(config).await?;
     let instance = Descriptor::new("shop", "shop-1", "10.0.0.1:8080");
-    let _instance = client.register(instance, TTL).await.map_err(told)?;
-    let _lock = client.lock("jobs/cleanup", TTL).await.map_err(told)?;
+    let _instance = client.register(instance, TTL).await?;
+    let _lock = client.lock("jobs/cleanup", TTL).await?;
     for arguments in ["services", "locks", "check"] {
         output.heading(&format!("$ gocore-etcd {arguments}"));
         let mut command = Command::new(program);
         command.arg(arguments).env("ETCDCTL_ENDPOINTS", environment.endpoints.join(","));
         let status = command.env("GOCORE_ETCD_PREFIX", &environment.prefix).kill_on_drop(true).status().await;
-        let status = status.map_err(|error| format!("{}: {error}", program.display()))?;
+        let status = status.with_context(|| program.display().to_string())?;
         // 1 is what `check` says of the user's own etcd.
         if !matches!(status.code(), Some(0 | 1)) {
-            return Err(format!("`gocore-etcd {arguments}`: {status}"));
+            bail!("`gocore-etcd {arguments}`: {status}");
         }
     }
-    client.close().await.map_err(told)
+    Ok(client.close().await?)
 }

@@ -1,7 +1,8 @@
 //! Collects the promises of an act and whether they held.
 
+use anyhow::{Result, anyhow};
+
 use super::output::Output;
-use crate::Outcome;
 
 /// The results of an act, in order.
 #[derive(Default)]
@@ -31,10 +32,10 @@ impl Verdict {
 }
 
 /// Fails if a promise did not hold.
-pub(crate) fn outcome(broken: usize) -> Outcome {
+pub(crate) fn outcome(broken: usize) -> Result<()> {
     match broken {
         0 => Ok(()),
-        1 => Err("a promise did not hold".to_owned()),
-        many => Err(format!("{many} promises did not hold")),
+        1 => Err(anyhow!("a promise did not hold")),
+        many => Err(anyhow!("{many} promises did not hold")),
     }
 }

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::{Context, Result, bail};
 use gocore_etcd_tests::Agent;
 use gocore_etcd_tests::agents::{Language, Program};
 use gocore_etcd_tests::process::Event;
@@ -94,7 +95,7 @@ impl Workers {
 
     /// Closes all workers, which releases everything they hold. Returns their remaining events. New workers can be
     /// started afterwards.
-    pub(crate) async fn leave(&mut self) -> Result<Vec<Vec<Event>>, String> {
+    pub(crate) async fn leave(&mut self) -> Result<Vec<Vec<Event>>> {
         self.ask_to_close();
         let mut last_words = Vec::new();
         // Keep them until all have ended, so that an interruption can still end the rest.
@@ -135,27 +136,27 @@ impl Worker {
     }
 
     /// Sends a command.
-    pub(crate) fn ask(&mut self, command: Value) -> Result<(), String> {
-        self.agent.send(&command).map_err(|error| format!("{} does not listen: {error}", self.name))
+    pub(crate) fn ask(&mut self, command: Value) -> Result<()> {
+        self.agent.send(&command).with_context(|| format!("{} does not listen", self.name))
     }
 
     /// Waits for the event `name`. Returns an error if the worker reports a failure instead.
-    pub(crate) async fn says(&mut self, name: &str) -> Result<Event, String> {
+    pub(crate) async fn says(&mut self, name: &str) -> Result<Event> {
         let event = self.first(&[name, "failed"]).await?;
         if event.name() != name {
             let (what, why) = (text(&event, "do"), text(&event, "message"));
-            return Err(format!("{} failed at `{what}`: {why}", self.name));
+            bail!("{} failed at `{what}`: {why}", self.name);
         }
         Ok(event)
     }
 
     /// Waits for the result of a guarded write. A failure is a valid result.
-    pub(crate) async fn outcome_of_write(&mut self) -> Result<Event, String> {
+    pub(crate) async fn outcome_of_write(&mut self) -> Result<Event> {
         self.first(&["written", "failed"]).await
     }
 
     /// Waits until the worker has closed and ended. Returns its remaining events.
-    async fn leaves(&mut self) -> Result<Vec<Event>, String> {
+    async fn leaves(&mut self) -> Result<Vec<Event>> {
         if !self.killed {
             self.says("closed").await?;
         }
@@ -164,12 +165,12 @@ impl Worker {
             match timeout_at(end, self.agent.next()).await {
                 Ok(Some(event)) => self.waiting.push_back(event),
                 Ok(None) => return Ok(self.waiting.drain(..).collect()),
-                Err(_) => return Err(format!("{} has closed and does not end within {TIMEOUT:?}", self.name)),
+                Err(_) => bail!("{} has closed and does not end within {TIMEOUT:?}", self.name),
             }
         }
     }
 
-    async fn first(&mut self, names: &[&str]) -> Result<Event, String> {
+    async fn first(&mut self, names: &[&str]) -> Result<Event> {
         if let Some(at) = self.waiting.iter().position(|event| names.contains(&event.name())) {
             return Ok(self.waiting.remove(at).expect("it was just seen there"));
         }
@@ -178,8 +179,8 @@ impl Worker {
             match timeout_at(end, self.agent.next()).await {
                 Ok(Some(event)) if names.contains(&event.name()) => return Ok(event),
                 Ok(Some(event)) => self.waiting.push_back(event),
-                Ok(None) => return Err(format!("{name} ended without `{}`", names[0])),
-                Err(_) => return Err(format!("{name} did not say `{}` within {TIMEOUT:?}", names[0])),
+                Ok(None) => bail!("{name} ended without `{}`", names[0]),
+                Err(_) => bail!("{name} did not say `{}` within {TIMEOUT:?}", names[0]),
             }
         }
     }

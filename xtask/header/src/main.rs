@@ -10,6 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Parser;
 use gocore_etcd_release::paths::workspace;
 
@@ -17,9 +18,6 @@ use self::item::{Item, Kind};
 
 const HEADER: &str = "include/gocore_etcd.h";
 const SYMBOLS: &str = "ffi/abi/symbols.txt";
-
-/// The result of a step. The error is shown to the user.
-type Outcome = Result<(), String>;
 
 /// Writes include/gocore_etcd.h and ffi/abi/symbols.txt from the sources.
 #[derive(Parser)]
@@ -34,13 +32,13 @@ fn main() -> ExitCode {
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("xtask header: {why}");
+            eprintln!("xtask header: {why:#}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn run(options: &Options) -> Outcome {
+fn run(options: &Options) -> Result<()> {
     if options.check {
         return check();
     }
@@ -52,20 +50,20 @@ fn run(options: &Options) -> Outcome {
 }
 
 /// Fails if the header or the list of symbols is stale. `tests/tests/c_abi/header.rs` compares them with the library.
-fn check() -> Outcome {
+fn check() -> Result<()> {
     let header = generate()?;
     for (path, fresh) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared(&header))] {
         let found = fs::read_to_string(workspace().join(path)).unwrap_or_default();
         if found != fresh {
-            return Err(format!("{path} is not what the sources say: run `cargo xtask header`"));
+            bail!("{path} is out of date: run `cargo xtask header`");
         }
     }
     Ok(())
 }
 
-fn write(path: &str, text: &str) -> Outcome {
+fn write(path: &str, text: &str) -> Result<()> {
     let path = workspace().join(path);
-    fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
+    fs::write(&path, text).with_context(|| path.display().to_string())
 }
 
 /// A module of `ffi/`, which becomes a section of the header.
@@ -86,9 +84,9 @@ impl Section {
     }
 }
 
-fn sections() -> Result<(Vec<Section>, Vec<PathBuf>), String> {
+fn sections() -> Result<(Vec<Section>, Vec<PathBuf>)> {
     let sources = workspace().join("ffi/src");
-    let read = |path: &Path| fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()));
+    let read = |path: &Path| fs::read_to_string(path).with_context(|| path.display().to_string());
     let root = read(&sources.join("lib.rs"))?;
     let modules = root.lines().filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'));
     let (mut sections, mut files) = (Vec::new(), Vec::new());
@@ -104,18 +102,18 @@ fn sections() -> Result<(Vec<Section>, Vec<PathBuf>), String> {
     Ok((sections, files))
 }
 
-fn generate() -> Result<String, String> {
+fn generate() -> Result<String> {
     let (sections, files) = sections()?;
     let root = workspace();
-    let config = cbindgen::Config::from_file(root.join("ffi/cbindgen.toml"))?;
+    let config = cbindgen::Config::from_file(root.join("ffi/cbindgen.toml")).map_err(|why| anyhow!(why))?;
     let builder =
         files.iter().fold(cbindgen::Builder::new().with_config(config), |builder, file| builder.with_src(file));
-    let bindings = builder.generate().map_err(|error| format!("cbindgen: {error}"))?;
+    let bindings = builder.generate().context("cbindgen")?;
     let mut text = Vec::new();
     bindings.write(&mut text);
-    let items = item::split(&String::from_utf8(text).map_err(|error| error.to_string())?);
+    let items = item::split(&String::from_utf8(text)?);
 
-    let page = fs::read_to_string(root.join("ffi/header.txt")).map_err(|error| format!("ffi/header.txt: {error}"))?;
+    let page = fs::read_to_string(root.join("ffi/header.txt")).context("ffi/header.txt")?;
     let mut header = format!("{}\n{PREAMBLE}", item::comment(&page));
     header.push_str(&heading("Handles", "What a program holds; each is freed by the function of its name."));
     for item in items.iter().filter(|item| item.kind == Kind::Handle) {
@@ -135,7 +133,7 @@ fn generate() -> Result<String, String> {
         }
     }
     if placed != items.len() {
-        return Err(format!("{} of {} items have their place: is a definition in no section?", placed, items.len()));
+        bail!("only {} of {} items are in a section", placed, items.len());
     }
     header.push_str(EPILOGUE);
     Ok(header)

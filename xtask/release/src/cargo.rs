@@ -5,6 +5,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::paths::workspace;
@@ -30,10 +31,10 @@ pub fn as_from_a_shell(command: &mut Command) -> &mut Command {
 ///
 /// # Errors
 /// If it fails, with its standard error.
-pub fn output_of(command: &mut Command) -> Result<String, String> {
-    let output = command.output().map_err(|error| format!("{command:?}: {error}"))?;
+pub fn output_of(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("{command:?}"))?;
     if !output.status.success() {
-        return Err(format!("{command:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr)));
+        bail!("{command:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
@@ -43,7 +44,7 @@ pub fn output_of(command: &mut Command) -> Result<String, String> {
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
-pub fn built<const N: usize>(build: Command, names: [&str; N]) -> Result<[PathBuf; N], String> {
+pub fn built<const N: usize>(build: Command, names: [&str; N]) -> Result<[PathBuf; N]> {
     built_with(build, &[], names)
 }
 
@@ -52,7 +53,7 @@ pub(crate) fn built_with<const N: usize>(
     mut build: Command,
     for_rustc: &[&str],
     names: [&str; N],
-) -> Result<[PathBuf; N], String> {
+) -> Result<[PathBuf; N]> {
     let shown = shown(&build);
     let mut files = HashMap::new();
     for message in messages(&mut build, for_rustc)? {
@@ -60,7 +61,7 @@ pub(crate) fn built_with<const N: usize>(
         files.extend(paths.filter_map(|path| Some((path.file_name()?.to_str()?.to_owned(), path))));
     }
     if let Some(name) = names.iter().find(|name| !files.contains_key(**name)) {
-        return Err(format!("`{shown}`: it built no {name}"));
+        bail!("`{shown}`: it built no {name}");
     }
     Ok(names.map(|name| files[name].clone()))
 }
@@ -69,15 +70,15 @@ pub(crate) fn built_with<const N: usize>(
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
-pub fn messages(build: &mut Command, for_rustc: &[&str]) -> Result<Vec<Value>, String> {
+pub fn messages(build: &mut Command, for_rustc: &[&str]) -> Result<Vec<Value>> {
     let shown = shown(build);
     build.arg("--message-format=json-render-diagnostics");
     if !for_rustc.is_empty() {
         build.arg("--").args(for_rustc);
     }
-    let output = build.stderr(Stdio::inherit()).output().map_err(|error| format!("`{shown}`: {error}"))?;
+    let output = build.stderr(Stdio::inherit()).output().with_context(|| format!("`{shown}`"))?;
     if !output.status.success() {
-        return Err(format!("`{shown}`: {}", output.status));
+        bail!("`{shown}`: {}", output.status);
     }
     Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
 }

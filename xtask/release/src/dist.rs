@@ -5,6 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result, bail};
+
 use crate::cargo::{cargo, output_of};
 use crate::install::{install, install_program};
 use crate::library::{self, Library};
@@ -25,7 +27,7 @@ pub const SUMS: &str = "SHA256SUMS";
 ///
 /// # Errors
 /// What failed, with its output.
-pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<PathBuf>, String> {
+pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<PathBuf>> {
     into_directory(out, |staged| {
         for &platform in platforms {
             let step = |what: &str| eprintln!("gocore_etcd: building {what} for {} ...", platform.name());
@@ -49,18 +51,18 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
 
 /// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums name nothing
 /// of an earlier build, and a build that fails changes nothing.
-fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<(), String>) -> Result<Vec<PathBuf>, String> {
-    let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
+fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
+    let named = || out.display().to_string();
     let earlier = fs::read(out.join(SUMS)).unwrap_or_default();
     if !String::from_utf8_lossy(&earlier).lines().all(|line| line.contains("gocore")) {
-        return Err(format!("{} has the checksums of other files: choose another directory", out.join(SUMS).display()));
+        bail!("{} has the checksums of other files: choose another directory", out.join(SUMS).display());
     }
-    fs::create_dir_all(out).map_err(with_path)?;
+    fs::create_dir_all(out).with_context(named)?;
     // The tools run in other directories.
-    let staged = tempfile::tempdir_in(std::path::absolute(out).map_err(with_path)?).map_err(with_path)?;
+    let staged = tempfile::tempdir_in(std::path::absolute(out).with_context(named)?).with_context(named)?;
     build(staged.path())?;
     let moved = |name: OsString| fs::rename(staged.path().join(&name), out.join(&name)).map(|()| out.join(name));
-    sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().map_err(with_path)
+    sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().with_context(named)
 }
 
 /// The name of the C library's archive without its ending. The archive contains one directory of this name.
@@ -69,14 +71,14 @@ pub fn name(platform: Platform) -> String {
 }
 
 /// The C library and the command line program in a directory that may lie anywhere, and that CMake's FetchContent can use.
-fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<(), String> {
-    let staged = tempfile::tempdir_in(out).map_err(|error| format!("{}: {error}", out.display()))?;
+fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<()> {
+    let staged = tempfile::tempdir_in(out).with_context(|| out.display().to_string())?;
     let name = name(platform);
     let tree = staged.path().join(&name);
     install(library, &tree, "lib")?;
     install_program(program, platform, &tree)?;
     let project = workspace().join("ffi/install/CMakeLists.txt");
-    fs::copy(&project, tree.join("CMakeLists.txt")).map_err(|error| format!("{}: {error}", project.display()))?;
+    fs::copy(&project, tree.join("CMakeLists.txt")).with_context(|| project.display().to_string())?;
     let mut tar = Command::new("tar");
     tar.args(["--create", "--owner=root:0", "--group=root:0", "--sort=name", "--use-compress-program=gzip -n"]);
     tar.arg("--file").arg(out.join(format!("{name}.tar.gz"))).arg("--directory").arg(staged.path()).arg(name);
@@ -84,22 +86,22 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
 }
 
 /// The Rust crate.
-fn rust(out: &Path) -> Result<(), String> {
+fn rust(out: &Path) -> Result<()> {
     output_of(&mut cargo(&["package", "--locked", "--package", "gocore-etcd-core", "--no-verify", "--allow-dirty"]))?;
     let name = format!("gocore-etcd-core-{VERSION}.crate");
     let made = target().join("package").join(&name);
-    fs::copy(&made, out.join(name)).map(drop).map_err(|error| format!("{}: {error}", made.display()))
+    fs::copy(&made, out.join(name)).map(drop).with_context(|| made.display().to_string())
 }
 
 /// Writes the checksums of all files, and returns their names.
-fn sums(out: &Path) -> Result<Vec<OsString>, String> {
-    let with_path = |error: std::io::Error| format!("{}: {error}", out.display());
-    let entries: Result<Vec<_>, _> =
-        fs::read_dir(out).map_err(with_path)?.map(|entry| Ok(entry?.file_name())).collect();
-    let mut names = entries.map_err(with_path)?;
+fn sums(out: &Path) -> Result<Vec<OsString>> {
+    let named = || out.display().to_string();
+    let entries: std::io::Result<Vec<_>> =
+        fs::read_dir(out).with_context(named)?.map(|entry| Ok(entry?.file_name())).collect();
+    let mut names = entries.with_context(named)?;
     names.sort_unstable();
     let sums = output_of(Command::new("sha256sum").current_dir(out).args(&names))?;
-    fs::write(out.join(SUMS), sums).map_err(with_path)?;
+    fs::write(out.join(SUMS), sums).with_context(named)?;
     names.push(SUMS.into());
     Ok(names)
 }

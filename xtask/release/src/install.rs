@@ -6,6 +6,8 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
+
 use crate::library::Library;
 use crate::licences;
 use crate::paths::workspace;
@@ -41,7 +43,7 @@ fn shared_names() -> [String; 3] {
 ///
 /// # Errors
 /// A message for the user.
-pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>, String> {
+pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
     let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), placed: Vec::new() };
     let [file, loaded, linked] = shared_names();
     target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
@@ -71,13 +73,13 @@ pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>, 
 }
 
 /// The complete programs in C and C++.
-fn examples(workspace: &Path) -> Result<Vec<PathBuf>, String> {
+fn examples(workspace: &Path) -> Result<Vec<PathBuf>> {
     let mut examples = Vec::new();
     for language in ["c", "cpp"] {
         let dir = workspace.join("examples").join(language);
-        let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
-        for entry in fs::read_dir(&dir).map_err(with_path)? {
-            examples.push(entry.map_err(with_path)?.path());
+        let named = || dir.display().to_string();
+        for entry in fs::read_dir(&dir).with_context(named)? {
+            examples.push(entry.with_context(named)?.path());
         }
     }
     examples.sort_unstable();
@@ -85,12 +87,12 @@ fn examples(workspace: &Path) -> Result<Vec<PathBuf>, String> {
 }
 
 /// `gocore_etcd.h`, `gocore_etcd.hpp` and the files that it includes.
-fn headers(include: &Path) -> Result<Vec<String>, String> {
+fn headers(include: &Path) -> Result<Vec<String>> {
     let parts = include.join("gocore_etcd");
     let mut headers = vec!["gocore_etcd.h".to_owned(), "gocore_etcd.hpp".to_owned()];
-    let entries = fs::read_dir(&parts).map_err(|error| format!("{}: {error}", parts.display()))?;
+    let entries = fs::read_dir(&parts).with_context(|| parts.display().to_string())?;
     for entry in entries {
-        let name = entry.map_err(|error| format!("{}: {error}", parts.display()))?.file_name();
+        let name = entry.with_context(|| parts.display().to_string())?.file_name();
         headers.push(format!("gocore_etcd/{}", name.to_string_lossy()));
     }
     headers.sort_unstable();
@@ -105,23 +107,23 @@ struct Target {
 }
 
 impl Target {
-    fn file(&mut self, from: &Path, name: &str, mode: u32) -> Result<(), String> {
+    fn file(&mut self, from: &Path, name: &str, mode: u32) -> Result<()> {
         self.place(name, |new| {
             fs::copy(from, new)?;
             fs::set_permissions(new, fs::Permissions::from_mode(mode))
         })
-        .map_err(|error| format!("{}: {error}", from.display()))
+        .with_context(|| from.display().to_string())
     }
 
-    fn link(&mut self, of: &str, name: &str) -> Result<(), String> {
+    fn link(&mut self, of: &str, name: &str) -> Result<()> {
         self.place(name, |new| symlink(of, new))
     }
 
     /// Installs a file of `ffi/install` in a directory below that of the libraries, with the version, the libraries and
     /// the way to the prefix filled in.
-    fn filled(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<(), String> {
+    fn filled(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
         let from = workspace.join("ffi/install").join(name);
-        let text = fs::read_to_string(&from).map_err(|error| format!("{}: {error}", from.display()))?;
+        let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
         let up = vec![".."; Path::new(&self.lib).components().count()].join("/");
         let text = text.replace("@VERSION@", VERSION).replace("@STATIC_LIBS@", libs).replace("@PREFIX@", &up);
         let [file, loaded, _] = shared_names();
@@ -130,12 +132,12 @@ impl Target {
     }
 
     /// The project's licence, and those of everything that this package of the workspace links in.
-    fn licences(&mut self, package: &str, target: &str, dir: &str) -> Result<(), String> {
+    fn licences(&mut self, package: &str, target: &str, dir: &str) -> Result<()> {
         self.file(&workspace().join("LICENSE"), &format!("{dir}/LICENSE"), 0o644)?;
         self.text(&licences::third_party(package, target)?, &format!("{dir}/{}", licences::THIRD_PARTY))
     }
 
-    fn text(&mut self, text: &str, name: &str) -> Result<(), String> {
+    fn text(&mut self, text: &str, name: &str) -> Result<()> {
         self.place(name, |new| {
             fs::write(new, text)?;
             fs::set_permissions(new, fs::Permissions::from_mode(0o644))
@@ -143,7 +145,7 @@ impl Target {
     }
 
     /// Creates the file under a temporary name and renames it.
-    fn place(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<(), String> {
+    fn place(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
         let at = self.to.join(name);
         let new = at.with_file_name(format!(".{}.new", at.file_name().unwrap_or_default().to_string_lossy()));
         let placed = || {
@@ -152,7 +154,7 @@ impl Target {
             make(&new)?;
             fs::rename(&new, &at)
         };
-        placed().map_err(|error| format!("{}: {error}", at.display()))?;
+        placed().with_context(|| at.display().to_string())?;
         self.placed.push(at);
         Ok(())
     }

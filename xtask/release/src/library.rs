@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use anyhow::Result;
+
 use crate::cargo::{as_from_a_shell, built};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
 use crate::paths::workspace;
@@ -26,7 +28,7 @@ impl Library {
     ///
     /// # Errors
     /// The output of the tool that failed.
-    pub fn for_users(&self, tools: &Binutils) -> Result<Self, String> {
+    pub fn for_users(&self, tools: &Binutils) -> Result<Self> {
         if cfg!(target_os = "macos") {
             // Its tools have other options.
             return Ok(self.clone());
@@ -47,7 +49,7 @@ const NAMES: [&str; 2] = [SHARED, "libgocore_etcd.a"];
 ///
 /// # Errors
 /// Why the build failed.
-pub fn build(profile: &str) -> Result<Library, String> {
+pub fn build(profile: &str) -> Result<Library> {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     match profile {
         // The tests have built it, together with the rlib.
@@ -61,14 +63,14 @@ pub fn build(profile: &str) -> Result<Library, String> {
 ///
 /// # Errors
 /// Why the build failed, or why the platform's standard library or zig is missing.
-pub fn build_for(platform: Platform, profile: &str) -> Result<Library, String> {
+pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
     let zig = Zig::get()?;
     let mut cargo = zig.rustc(platform)?;
     cargo.args(WHAT).args(KINDS);
     finish(cargo, profile, platform.triple())?.for_users(&Binutils::of_rust(&zig)?)
 }
 
-fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library, String> {
+fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library> {
     cargo.current_dir(workspace()).args(["--profile", profile]);
     as_from_a_shell(&mut cargo);
     let [shared, archive] = built(cargo, NAMES)?;

@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
 use serde_json::Value;
 
 use crate::cargo::output_of;
@@ -25,27 +26,30 @@ const BEGINNINGS: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlic
 ///
 /// # Errors
 /// A message for the user, for example if a package has no licence text.
-pub fn third_party(package: &str, target: &str) -> Result<String, String> {
+pub fn third_party(package: &str, target: &str) -> Result<String> {
     let linked = ["tree", "--locked", "--package", package, "--target", target, "--edges", "normal,no-proc-macro"];
     let linked = cargo(&[&linked[..], &["--prefix", "none", "--no-dedupe", "--format", "{p}"]].concat())?;
     let metadata = cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform", target])?;
-    let metadata: Value = serde_json::from_str(&metadata).map_err(|error| error.to_string())?;
+    let metadata: Value = serde_json::from_str(&metadata)?;
     let known: BTreeMap<_, _> = metadata["packages"].as_array().into_iter().flatten().map(Package::new).collect();
 
     let mut texts = BTreeMap::<String, Vec<String>>::new();
     // A line is "tokio v1.2.3", followed by the path if the crate is not from a registry.
     let linked: BTreeSet<_> = linked.lines().map(|line| line.split(" (").next().unwrap_or_default()).collect();
     for name in linked {
-        let package = known.get(name).ok_or_else(|| format!("cargo metadata has no {name}"))?;
+        let package = known.get(name).with_context(|| format!("cargo metadata has no {name}"))?;
         if package.is_ours {
             continue;
         }
         // If a package lacks the text, another package from the same repository may have it.
         let siblings =
             known.values().filter(|other| other.repository.is_some() && other.repository == package.repository);
-        let found = std::iter::once(package).chain(siblings).map(Package::texts).find(|texts| *texts != Ok(Vec::new()));
+        let found = std::iter::once(package)
+            .chain(siblings)
+            .map(Package::texts)
+            .find(|texts| !texts.as_ref().is_ok_and(Vec::is_empty));
         let found = found.or_else(|| apache(package, known.values()).map(|text| Ok(vec![text])));
-        for text in found.ok_or_else(|| format!("{name} ({}) has no licence text", package.licence))?? {
+        for text in found.with_context(|| format!("{name} ({}) has no licence text", package.licence))?? {
             texts.entry(text).or_default().push(format!("{name} ({})", package.licence));
         }
     }
@@ -89,9 +93,9 @@ impl Package {
         (format!("{} v{}", field("name"), field("version")), package)
     }
 
-    fn texts(&self) -> Result<Vec<String>, String> {
+    fn texts(&self) -> Result<Vec<String>> {
         let mut texts = Vec::new();
-        collect(&self.sources, &mut texts).map_err(|error| format!("{}: {error}", self.sources.display()))?;
+        collect(&self.sources, &mut texts).with_context(|| self.sources.display().to_string())?;
         Ok(texts)
     }
 }
@@ -120,7 +124,7 @@ fn tidied(text: &str) -> String {
 
 /// The licence of the standard library, converted from the toolchain's HTML page. Some distributions do not include
 /// that page.
-fn standard_library() -> Result<String, String> {
+fn standard_library() -> Result<String> {
     let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     let sysroot = output_of(rustc.current_dir(workspace()).args(["--print", "sysroot"]))?;
     let page = Path::new(sysroot.trim()).join("share/doc/rust/COPYRIGHT-library.html");
@@ -141,7 +145,7 @@ fn standard_library() -> Result<String, String> {
     Ok(text)
 }
 
-fn cargo(args: &[&str]) -> Result<String, String> {
+fn cargo(args: &[&str]) -> Result<String> {
     // With this setting of a developer, `cargo tree` would list the whole workspace.
     output_of(crate::cargo::cargo(args).env_remove("CARGO_RESOLVER_FEATURE_UNIFICATION"))
 }
@@ -155,7 +159,7 @@ mod tests {
     fn every_package_has_its_list_for_every_target() {
         for target in Platform::ALL.map(Platform::triple).iter().map(String::as_str).chain([MACOS]) {
             for package in ["gocore-etcd-ffi", "gocore-etcd-cli", "gocore-etcd-python"] {
-                let list = third_party(package, target).unwrap_or_else(|why| panic!("{package}, {target}: {why}"));
+                let list = third_party(package, target).unwrap_or_else(|why| panic!("{package}, {target}: {why:#}"));
                 assert!(list.contains("tokio v1"), "{package}, {target}");
                 assert_eq!(list.contains("inotify v"), target != MACOS, "{package}, {target}");
             }

@@ -4,6 +4,8 @@ use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
+
 use crate::paths::{lock, workspace};
 
 /// Calls `make` to create `place`, unless it was already made from the same `sources` and `circumstances`. Sources are
@@ -15,13 +17,13 @@ pub fn made(
     place: &Path,
     sources: &[impl AsRef<Path>],
     circumstances: &str,
-    make: impl FnOnce() -> Result<(), String>,
-) -> Result<(), String> {
+    make: impl FnOnce() -> Result<()>,
+) -> Result<()> {
     let beside = |ending: &str| PathBuf::from(format!("{}.{ending}", place.display()));
     let stamp = beside("stamp");
-    fs::create_dir_all(place.parent().unwrap_or(place)).map_err(|error| format!("{}: {error}", place.display()))?;
+    fs::create_dir_all(place.parent().unwrap_or(place)).with_context(|| place.display().to_string())?;
     // Only one process makes it if several need it at the same time.
-    let _lock = lock(&beside("lock")).map_err(|error| format!("{}: {error}", beside("lock").display()))?;
+    let _lock = lock(&beside("lock")).with_context(|| beside("lock").display().to_string())?;
     let wanted = format!("{:016x}", fingerprint(sources, circumstances)?);
     if place.exists() && fs::read_to_string(&stamp).is_ok_and(|made_from| made_from == wanted) {
         return Ok(());
@@ -29,10 +31,10 @@ pub fn made(
     // The stamp is written last, so that an incomplete result is never used.
     let _ = fs::remove_file(&stamp);
     make()?;
-    fs::write(&stamp, wanted).map_err(|error| format!("{}: {error}", stamp.display()))
+    fs::write(&stamp, wanted).with_context(|| stamp.display().to_string())
 }
 
-fn fingerprint(sources: &[impl AsRef<Path>], circumstances: &str) -> Result<u64, String> {
+fn fingerprint(sources: &[impl AsRef<Path>], circumstances: &str) -> Result<u64> {
     let mut hasher = DefaultHasher::new();
     circumstances.hash(&mut hasher);
     for source in sources {
@@ -41,15 +43,16 @@ fn fingerprint(sources: &[impl AsRef<Path>], circumstances: &str) -> Result<u64,
     Ok(hasher.finish())
 }
 
-fn add(path: &Path, hasher: &mut DefaultHasher) -> Result<(), String> {
-    let with_path = |error| format!("{}: {error}", path.display());
+fn add(path: &Path, hasher: &mut DefaultHasher) -> Result<()> {
+    let named = || path.display().to_string();
     path.hash(hasher);
     if !path.is_dir() {
-        fs::read(path).map_err(with_path)?.hash(hasher);
+        fs::read(path).with_context(named)?.hash(hasher);
         return Ok(());
     }
-    let entries: Result<Vec<_>, _> = fs::read_dir(path).map_err(with_path)?.map(|entry| Ok(entry?.path())).collect();
-    let mut entries = entries.map_err(with_path)?;
+    let entries: std::io::Result<Vec<_>> =
+        fs::read_dir(path).with_context(named)?.map(|entry| Ok(entry?.path())).collect();
+    let mut entries = entries.with_context(named)?;
     entries.sort_unstable();
     // Importing a Python module creates this directory.
     entries.iter().filter(|path| !path.ends_with("__pycache__")).try_for_each(|path| add(path, hasher))

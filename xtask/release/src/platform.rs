@@ -4,6 +4,8 @@ use std::env;
 use std::path::Path;
 use std::process::Command;
 
+use anyhow::Result;
+
 use crate::cargo::output_of;
 use crate::paths::workspace;
 
@@ -87,7 +89,7 @@ impl Platform {
     ///
     /// # Errors
     /// The output of rustup.
-    pub fn target(self) -> Result<String, String> {
+    pub fn target(self) -> Result<String> {
         let target = self.triple();
         add_target(&target)?;
         Ok(target)
@@ -98,7 +100,7 @@ impl Platform {
 ///
 /// # Errors
 /// The output of rustup.
-pub fn add_target(target: &str) -> Result<(), String> {
+pub fn add_target(target: &str) -> Result<()> {
     let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     rustc.current_dir(workspace()).args(["--print", "target-libdir", "--target", target]);
     if !Path::new(output_of(&mut rustc)?.trim()).exists() {
@@ -113,7 +115,7 @@ pub fn add_target(target: &str) -> Result<(), String> {
 ///
 /// # Errors
 /// The output of rustc.
-pub fn host() -> Result<String, String> {
+pub fn host() -> Result<String> {
     let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     Ok(output_of(rustc.current_dir(workspace()).args(["--print", "host-tuple"]))?.trim().to_owned())
 }

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use anyhow::Result;
+
 use crate::cargo::{as_from_a_shell, built_with};
 use crate::paths::workspace;
 use crate::platform::Platform;
@@ -15,7 +17,7 @@ pub(crate) const NAME: &str = "gocore-etcd";
 ///
 /// # Errors
 /// Why the build failed, or why the platform's standard library or zig is missing.
-pub fn build_for(platform: Platform, profile: &str) -> Result<PathBuf, String> {
+pub fn build_for(platform: Platform, profile: &str) -> Result<PathBuf> {
     let mut cargo = Zig::get()?.rustc(platform.with_musl())?;
     cargo.current_dir(workspace()).args(["--locked", "--package", "gocore-etcd-cli", "--bin", NAME]);
     as_from_a_shell(cargo.args(["--profile", profile]));

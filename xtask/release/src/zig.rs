@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
+use anyhow::{Context, Result};
+
 use crate::platform::Platform;
 use crate::python::Python;
 
@@ -18,7 +20,7 @@ impl Zig {
     ///
     /// # Errors
     /// A message for the user.
-    pub fn get() -> Result<Self, String> {
+    pub fn get() -> Result<Self> {
         Python::with_zig().map(Self)
     }
 
@@ -37,7 +39,7 @@ impl Zig {
     }
 
     /// A `cargo rustc` command for every Linux of this platform: with glibc 2.28 or newer, or with musl.
-    pub(crate) fn rustc(&self, platform: Platform) -> Result<Command, String> {
+    pub(crate) fn rustc(&self, platform: Platform) -> Result<Command> {
         let (mut target, mut cargo) = (platform.target()?, self.cargo());
         self.build_for(platform, &mut cargo)?;
         cargo.arg("rustc");
@@ -57,7 +59,7 @@ impl Zig {
     ///
     /// # Errors
     /// If the script cannot be written.
-    pub(crate) fn build_for(&self, platform: Platform, command: &mut Command) -> Result<(), String> {
+    pub(crate) fn build_for(&self, platform: Platform, command: &mut Command) -> Result<()> {
         let script = self.compiler(platform)?;
         let target = platform.triple().replace('-', "_");
         command.env("CARGO_ZIGBUILD_PYTHON_PATH", self.0.path()); // for maturin
@@ -75,7 +77,7 @@ impl Zig {
     }
 
     /// The C compiler with which cargo builds for this platform.
-    fn compiler(&self, platform: Platform) -> Result<PathBuf, String> {
+    fn compiler(&self, platform: Platform) -> Result<PathBuf> {
         let target = target(platform);
         let script = self.0.path().with_file_name(format!("cc-{target}"));
         let (cargo, python) = (self.cargo(), self.0.path().display());
@@ -87,7 +89,7 @@ impl Zig {
         if fs::read_to_string(&script).ok().as_ref() != Some(&text) {
             let written =
                 fs::write(&script, text).and_then(|()| fs::set_permissions(&script, fs::Permissions::from_mode(0o755)));
-            written.map_err(|error| format!("{}: {error}", script.display()))?;
+            written.with_context(|| script.display().to_string())?;
         }
         Ok(script)
     }

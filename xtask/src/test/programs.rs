@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{messages, shown};
 use serde_json::Value;
 
@@ -41,8 +41,7 @@ pub(super) fn asked_for(test: Command) -> (Result<()>, Failures) {
 /// If the tests do not build.
 pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Result<()>, Failures)> {
     let test = |arg: &str| command(&[arg.to_owned()]);
-    let mut programs: Vec<_> =
-        messages(&mut test("--no-run"), &[]).map_err(Error::msg)?.iter().filter_map(program).collect();
+    let mut programs: Vec<_> = messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
     let place = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
     programs.sort_by_key(|(name, _)| place(name).unwrap_or(LONGEST.len()));
     programs.push((DOC.to_owned(), test(DOC)));

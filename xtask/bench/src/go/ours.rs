@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, anyhow};
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, EtcdSource, Registration, ServiceWatch};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 
-use crate::Outcome;
 use crate::hand_over::Baton;
 use crate::measure::Round;
-use crate::work::{TTL, VALUE, together, told};
+use crate::work::{TTL, VALUE, together};
 
 const SERVICE_TTL: Duration = Duration::from_secs(15);
 const CONCURRENT: usize = 32;
@@ -29,14 +29,14 @@ struct Bench {
 
 /// For each line `OPERATION N` on the standard input, runs the operation N times and prints how many nanoseconds each
 /// call took, as a JSON array.
-pub(super) async fn run(prefix: &str, endpoint: &str) -> Outcome {
-    let client = Client::connect(ClientConfig::new([endpoint]).prefix(prefix)).await.map_err(told)?;
+pub(super) async fn run(prefix: &str, endpoint: &str) -> Result<()> {
+    let client = Client::connect(ClientConfig::new([endpoint]).prefix(prefix)).await?;
     let mut bench = Bench { client, registered: Vec::new(), watch: None, sources: HashMap::new(), saves: 0 };
     // Do not block while reading, because leases are renewed in the meantime.
     let mut lines = BufReader::new(stdin()).lines();
-    while let Some(line) = lines.next_line().await.map_err(told)? {
-        let (operation, count) = line.split_once(' ').ok_or("no number")?;
-        let took = bench.measure(operation, count.parse().map_err(told)?).await?;
+    while let Some(line) = lines.next_line().await? {
+        let (operation, count) = line.split_once(' ').context("no number")?;
+        let took = bench.measure(operation, count.parse()?).await?;
         println!("{}", Value::from_iter(took.iter().map(|took| took.as_nanos() as u64)));
     }
     Ok(())
@@ -56,7 +56,7 @@ impl Bench {
                         let mut took = Vec::new();
                         for _ in 0..count / CONCURRENT {
                             let began = Instant::now();
-                            kv.get(&*key).await.map_err(told)?;
+                            kv.get(&*key).await?;
                             took.push(began.elapsed());
                         }
                         Ok(took)
@@ -68,8 +68,8 @@ impl Bench {
             "try_lock" => {
                 let attempt = async || match client.try_lock("held", TTL).await {
                     Ok(None) => Ok(()),
-                    Ok(Some(_)) => Err("a held lock was acquired".to_owned()),
-                    Err(error) => Err(error.to_string()),
+                    Ok(Some(_)) => Err(anyhow!("a held lock was acquired")),
+                    Err(error) => Err(error.into()),
                 };
                 times(count, attempt).await
             }
@@ -82,23 +82,23 @@ impl Bench {
             "discover" => {
                 let discover = async || match client.discover("many").await {
                     Ok(found) if found.instances.len() == 10_000 => Ok(()),
-                    Ok(found) => Err(format!("{} instances", found.instances.len())),
-                    Err(error) => Err(error.to_string()),
+                    Ok(found) => Err(anyhow!("{} instances", found.instances.len())),
+                    Err(error) => Err(error.into()),
                 };
                 times(count, discover).await
             }
             "watch" => {
-                let mut watch = client.watch_service("events").map_err(told)?;
+                let mut watch = client.watch_service("events")?;
                 // The first event is the existing instance. From then on, each event is a change.
-                watch.next().await.map_err(told)?;
+                watch.next().await?;
                 self.watch = Some(watch);
                 Ok(Vec::new())
             }
             "events" => {
-                let watch = self.watch.as_mut().ok_or("no watch")?;
+                let watch = self.watch.as_mut().context("no watch")?;
                 let began = Instant::now();
                 for _ in 0..count {
-                    watch.next().await.map_err(told)?;
+                    watch.next().await?;
                 }
                 Ok(vec![began.elapsed()])
             }
@@ -109,7 +109,7 @@ impl Bench {
             }
             "register_all" => self.register_all(count).await,
             "deregister_all" => self.deregister_all().await,
-            _ => Err(format!("no such operation: {operation}")),
+            _ => Err(anyhow!("no such operation: {operation}")),
         }
     }
 
@@ -121,9 +121,9 @@ impl Bench {
             async move {
                 let mut took = Vec::new();
                 for _ in 0..count / CONTENDERS {
-                    let lock = client.lock("shared", TTL).await.map_err(told)?;
+                    let lock = client.lock("shared", TTL).await?;
                     took.extend(baton.passed_on());
-                    lock.unlock().await.map_err(told)?;
+                    lock.unlock().await?;
                 }
                 Ok(took)
             }
@@ -147,7 +147,7 @@ impl Bench {
         }
         self.registered.reserve_exact(count);
         while let Some(registered) = registrars.join_next().await {
-            self.registered.extend(registered.map_err(told)?.map_err(told)?);
+            self.registered.extend(registered??);
         }
         Ok(vec![began.elapsed()])
     }
@@ -165,14 +165,14 @@ impl Bench {
             });
         }
         while let Some(deregistered) = registrars.join_next().await {
-            deregistered.map_err(told)?.map_err(told)?;
+            deregistered??;
         }
         Ok(Vec::new())
     }
 
-    fn source(&mut self, name: &str) -> Result<EtcdSource, String> {
+    fn source(&mut self, name: &str) -> Result<EtcdSource> {
         if !self.sources.contains_key(name) {
-            self.sources.insert(name.to_owned(), self.client.config_source(name).map_err(told)?);
+            self.sources.insert(name.to_owned(), self.client.config_source(name)?);
         }
         Ok(self.sources[name].clone())
     }
@@ -182,7 +182,7 @@ impl Bench {
         let leaves = if operation == "save_10" { 10 } else { 100 };
         let mut source = self.source(operation)?;
         if operation == "save_recorded" {
-            source = source.with_history(gocore_etcd_core::config::HistoryOptions::default()).map_err(told)?;
+            source = source.with_history(gocore_etcd_core::config::HistoryOptions::default())?;
         }
         let saves = &mut self.saves;
         let save = async || {
@@ -209,11 +209,11 @@ fn settings(leaves: usize, version: usize, change_one: bool) -> BTreeMap<String,
     sections
 }
 
-async fn times<T, E: ToString>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
+async fn times<T, E: Into<anyhow::Error>>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
     let mut took = Vec::with_capacity(count);
     for _ in 0..count {
         let began = Instant::now();
-        operation().await.map_err(told)?;
+        operation().await.map_err(Into::into)?;
         took.push(began.elapsed());
     }
     Ok(took)

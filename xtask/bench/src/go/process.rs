@@ -5,9 +5,11 @@ use std::fs;
 use std::io;
 use std::time::Duration;
 
+use anyhow::{Context, Result};
+
 /// The processor time of all its threads so far.
 #[cfg(target_os = "linux")]
-pub(super) fn cpu(id: u32) -> Result<Duration, String> {
+pub(super) fn cpu(id: u32) -> Result<Duration> {
     let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
     // SAFETY: both calls write only to the variables that they are given.
     let read = unsafe {
@@ -17,20 +19,20 @@ pub(super) fn cpu(id: u32) -> Result<Duration, String> {
             error => Err(io::Error::from_raw_os_error(error)),
         }
     };
-    read.map_err(|error| format!("the processor time of {id}: {error}"))?;
+    read.with_context(|| format!("the processor time of {id}"))?;
     Ok(Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
 }
 
 #[cfg(not(target_os = "linux"))]
-pub(super) fn cpu(id: u32) -> Result<Duration, String> {
-    Err(format!("the processor time of {id}: measured on Linux only"))
+pub(super) fn cpu(id: u32) -> Result<Duration> {
+    anyhow::bail!("the processor time of {id}: measured on Linux only")
 }
 
 /// Its resident memory in bytes.
-pub(super) fn memory(id: u32) -> Result<u64, String> {
+pub(super) fn memory(id: u32) -> Result<u64> {
     let path = format!("/proc/{id}/status");
-    let status = fs::read_to_string(&path).map_err(|error| format!("{path}: {error}"))?;
+    let status = fs::read_to_string(&path).with_context(|| path.to_string())?;
     let kilobytes =
         status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse().ok());
-    kilobytes.map(|kilobytes: u64| kilobytes * 1024).ok_or_else(|| format!("{path}: no VmRSS"))
+    kilobytes.map(|kilobytes: u64| kilobytes * 1024).with_context(|| format!("{path}: no VmRSS"))
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
 use super::VERSION;
@@ -35,9 +36,9 @@ enum Part {
 }
 
 /// Makes the six packages in `out`.
-pub(super) fn packages(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<(), String> {
+pub(super) fn packages(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<()> {
     for kind in [Kind::Deb, Kind::Rpm] {
-        let staged = tempfile::tempdir_in(out).map_err(|error| format!("{}: {error}", out.display()))?;
+        let staged = tempfile::tempdir_in(out).with_context(|| out.display().to_string())?;
         let usr = staged.path().join("usr");
         let files = install(library, &usr, &kind.libraries(platform))?;
         let (run_time, development) = files.into_iter().partition(|file| is_needed_to_run(file));
@@ -50,17 +51,11 @@ pub(super) fn packages(library: &Library, program: &Path, platform: Platform, ou
 }
 
 /// Makes one package of these files, which lie in a staging directory.
-fn package(
-    kind: Kind,
-    part: Part,
-    platform: Platform,
-    (staged, files): (&Path, &[PathBuf]),
-    out: &Path,
-) -> Result<(), String> {
+fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, &[PathBuf]), out: &Path) -> Result<()> {
     let contents: Result<Vec<_>, _> = files.iter().map(|file| entry(staged, file, kind.name_of(part))).collect();
     let description = staged.join("nfpm.json");
     fs::write(&description, kind.described(part, platform, contents?).to_string())
-        .map_err(|error| format!("{}: {error}", description.display()))?;
+        .with_context(|| description.display().to_string())?;
     // The first run builds nfpm, which takes a minute.
     let mut package = Command::new("go");
     package.env_remove("GOFLAGS").args(["run", NFPM, "package", "--packager", kind.name(), "--config"]);
@@ -73,10 +68,10 @@ fn package(
 
 /// Adds the control file `shlibs`, which nfpm cannot write. From it, dpkg-shlibdeps takes the dependency for the package of
 /// a program that links the library.
-fn add_shlibs(package: &Path, scratch: &Path) -> Result<(), String> {
+fn add_shlibs(package: &Path, scratch: &Path) -> Result<()> {
     let shlibs = scratch.join("shlibs");
     fs::write(&shlibs, format!("libgocore_etcd 0 {RUN_TIME} (>= {VERSION})\n"))
-        .map_err(|error| format!("{}: {error}", shlibs.display()))?;
+        .with_context(|| shlibs.display().to_string())?;
     let script = r#"ar x "$1" control.tar.gz
         gzip -d control.tar.gz
         tar --append --owner=root:0 --group=root:0 --mode=644 --file control.tar ./shlibs
@@ -92,7 +87,7 @@ fn is_needed_to_run(file: &Path) -> bool {
 }
 
 /// A file or a link of the package. Its documents lie below its own name, because no file may be in two packages.
-fn entry(staged: &Path, file: &Path, package: &str) -> Result<Value, String> {
+fn entry(staged: &Path, file: &Path, package: &str) -> Result<Value> {
     let place = Path::new("/").join(file.strip_prefix(staged).unwrap_or(file));
     let place = match place.strip_prefix("/usr/share/doc/gocore_etcd") {
         Ok(document) => Path::new("/usr/share/doc").join(package).join(document),

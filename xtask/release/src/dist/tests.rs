@@ -1,10 +1,12 @@
 use std::fs;
 use std::path::Path;
 
+use anyhow::{Result, anyhow};
+
 use super::{SUMS, into_directory};
 
-fn build(staged: &Path) -> Result<(), String> {
-    fs::write(staged.join("gocore_etcd.tar.gz"), "new").map_err(|error| error.to_string())
+fn build(staged: &Path) -> Result<()> {
+    Ok(fs::write(staged.join("gocore_etcd.tar.gz"), "new")?)
 }
 
 #[test]
@@ -16,7 +18,7 @@ fn other_files_in_the_directory_stay_and_get_no_checksum() {
         let files = into_directory(out.path(), build).expect("built");
         assert_eq!(files, ["gocore_etcd.tar.gz", SUMS].map(|name| out.path().join(name)));
     }
-    into_directory(out.path(), |_| Err("no compiler".to_owned())).expect_err("the build fails");
+    into_directory(out.path(), |_| Err(anyhow!("no compiler"))).expect_err("the build fails");
     assert_eq!([read("notes.txt"), read("gocore_etcd.tar.gz")], ["mine", "new"]);
     assert_eq!(read(SUMS).lines().count(), 1);
     assert_eq!(fs::read_dir(out.path()).expect("the directory").count(), 3);
@@ -27,6 +29,6 @@ fn the_checksums_of_other_files_are_not_replaced() {
     let out = tempfile::tempdir().expect("a directory");
     fs::write(out.path().join(SUMS), "0123  notes.txt\n").expect("written");
     let error = into_directory(out.path(), build).expect_err("refused");
-    assert!(error.contains(SUMS), "{error}");
+    assert!(error.to_string().contains(SUMS), "{error}");
     assert_eq!(fs::read_to_string(out.path().join(SUMS)).expect("a file"), "0123  notes.txt\n");
 }

@@ -9,6 +9,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
+
 use crate::cargo::output_of;
 use crate::paths::workspace;
 use crate::zig::Zig;
@@ -51,11 +53,11 @@ impl Binutils {
     ///
     /// # Errors
     /// If rustc does not say where they are.
-    pub fn of_rust(zig: &Zig) -> Result<Self, String> {
+    pub fn of_rust(zig: &Zig) -> Result<Self> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         let output =
             output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
-        let (sysroot, libraries) = output.trim().split_once('\n').ok_or("rustc does not say where it is")?;
+        let (sysroot, libraries) = output.trim().split_once('\n').context("rustc does not say where it is")?;
         let (sysroot, bin) = (Path::new(sysroot), Path::new(libraries).with_file_name("bin"));
         Ok(Self {
             ld: vec![bin.join("rust-lld").into(), "-flavor".into(), "gnu".into()],
@@ -81,11 +83,11 @@ impl Binutils {
 ///
 /// # Errors
 /// The output of the tool that failed.
-pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf, String> {
-    let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
-    fs::create_dir_all(dir).map_err(with_path)?;
+pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf> {
+    let named = || dir.display().to_string();
+    fs::create_dir_all(dir).with_context(named)?;
     let symbols = workspace().join("ffi/abi/symbols.txt");
-    let names = fs::read_to_string(&symbols).map_err(|error| format!("{}: {error}", symbols.display()))?;
+    let names = fs::read_to_string(&symbols).with_context(|| symbols.display().to_string())?;
     let [combined, object, map, renamed] =
         ["combined.o", "gocore_etcd.o", "sections", "renamed"].map(|name| dir.join(name));
     let sealed = dir.join("libgocore_etcd.a");
@@ -96,8 +98,9 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     ld.args(["-r", "--force-group-allocation", "-o"]).arg(&combined);
     ld.args(names.lines().map(|name| format!("--undefined={name}"))).arg(archive);
     output_of(ld.arg(format!("-Map={}", map.display())))?;
-    let sections = fs::read_to_string(&map).map_err(with_path)?;
-    fs::write(&renamed, if tools.renames { with_common_names(&sections) } else { String::new() }).map_err(with_path)?;
+    let sections = fs::read_to_string(&map).with_context(named)?;
+    fs::write(&renamed, if tools.renames { with_common_names(&sections) } else { String::new() })
+        .with_context(named)?;
     let mut objcopy = tools.run(&tools.objcopy);
     objcopy.arg("--strip-debug").args(BITCODE.map(|section| format!("--remove-section={section}")));
     objcopy.arg(format!("--keep-global-symbols={}", symbols.display())).arg(format!("@{}", renamed.display()));
@@ -107,7 +110,7 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     drop(fs::remove_file(&sealed));
     output_of(tools.run(&tools.ar).arg("rcs").arg(&sealed).arg(&object))?;
     for left in [combined, object, map, renamed] {
-        fs::remove_file(&left).map_err(with_path)?;
+        fs::remove_file(&left).with_context(named)?;
     }
     Ok(sealed)
 }
@@ -127,8 +130,8 @@ fn with_common_names(map: &str) -> String {
 ///
 /// # Errors
 /// The output of the tool that failed.
-pub(crate) fn without_debug_symbols(shared: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf, String> {
-    fs::create_dir_all(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+pub(crate) fn without_debug_symbols(shared: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf> {
+    fs::create_dir_all(dir).with_context(|| dir.display().to_string())?;
     let stripped = dir.join("libgocore_etcd.so");
     output_of(tools.run(&tools.objcopy).arg("--strip-unneeded").arg(shared).arg(&stripped))?;
     Ok(stripped)

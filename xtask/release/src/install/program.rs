@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::Result;
+
 use super::Target;
 use crate::platform::Platform;
 use crate::program::NAME;
@@ -21,7 +23,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn install_program(program: &Path, platform: Platform, to: &Path) -> Result<Vec<PathBuf>, String> {
+pub(crate) fn install_program(program: &Path, platform: Platform, to: &Path) -> Result<Vec<PathBuf>> {
     let mut target = Target { to: to.to_owned(), lib: String::new(), placed: Vec::new() };
     target.file(program, &format!("bin/{NAME}"), 0o755)?;
     for (name, text) in COMPLETIONS {

@@ -2,6 +2,8 @@ use std::cell::Cell;
 use std::fs;
 use std::path::Path;
 
+use anyhow::anyhow;
+
 use super::made;
 
 /// Makes `dir/made` from the directory `dir/source`. Returns whether it was made now.
@@ -9,10 +11,10 @@ fn make(dir: &Path, circumstances: &str, outcome: Result<(), String>) -> (bool, 
     let (place, source, made_now) = (dir.join("made"), dir.join("source"), Cell::new(false));
     let result = made(&place, &[source.to_str().expect("text")], circumstances, || {
         made_now.set(true);
-        fs::write(&place, "").map_err(|error| error.to_string())?;
-        outcome
+        fs::write(&place, "")?;
+        outcome.map_err(|why| anyhow!(why))
     });
-    (made_now.get(), result)
+    (made_now.get(), result.map_err(|error| format!("{error:#}")))
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
+
 use super::{Python, directory};
 use crate::cargo::{as_from_a_shell, cargo, output_of};
 use crate::licences;
@@ -15,7 +17,7 @@ use crate::zig::Zig;
 ///
 /// # Errors
 /// The output of maturin.
-pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf, String> {
+pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf> {
     let tools = Python::with_tools()?;
     // The wheel works with all versions (abi3). Using the same interpreter every time avoids rebuilding pyo3.
     let interpreter = tools.0.to_string_lossy().into_owned();
@@ -27,7 +29,7 @@ pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf, String> {
 ///
 /// # Errors
 /// The output of maturin, or why the platform's standard library or zig is missing.
-pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<PathBuf, String> {
+pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<PathBuf> {
     let (target, zig) = (platform.target()?, Zig::get()?);
     let portable = ["--zig", "--compatibility", platform.wheel_tag(), "--target", &target];
     let build = [&["build", "--locked", "--strip", "--profile", profile], &portable[..]].concat();
@@ -38,7 +40,7 @@ pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<P
 ///
 /// # Errors
 /// The output of maturin.
-pub fn sdist(out: &Path) -> Result<PathBuf, String> {
+pub fn sdist(out: &Path) -> Result<PathBuf> {
     package("tar.gz", out, &["sdist"], None)
 }
 
@@ -46,17 +48,17 @@ pub fn sdist(out: &Path) -> Result<PathBuf, String> {
 ///
 /// # Errors
 /// If it cannot be created.
-pub fn wheels() -> Result<PathBuf, String> {
+pub fn wheels() -> Result<PathBuf> {
     let dir = paths::target().join("wheels");
-    fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+    fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
     Ok(dir)
 }
 
 /// Runs maturin, and returns the file with this ending that it has written.
-fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf, String> {
+fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
     let source = paths::workspace().join("python");
     // The licences and the module are written to the same place for every platform.
-    let _lock = lock(&directory()?.join("maturin.lock")).map_err(|error| error.to_string())?;
+    let _lock = lock(&directory()?.join("maturin.lock"))?;
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
@@ -69,7 +71,7 @@ fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
         zig.build_for(platform, &mut maturin)?;
     }
     output_of(as_from_a_shell(&mut maturin))?;
-    newest(out, ending).ok_or_else(|| format!("maturin left no {ending} in {}", out.display()))
+    newest(out, ending).with_context(|| format!("maturin left no {ending} in {}", out.display()))
 }
 
 /// The file with this ending that was written last. The directory may have packages of other versions, and wheels that
@@ -80,7 +82,7 @@ fn newest(dir: &Path, ending: &str) -> Option<PathBuf> {
 }
 
 /// Writes the licences of the linked libraries to where maturin looks for licences. Git ignores the file.
-fn write_licences(source: &Path, target: &str) -> Result<(), String> {
+fn write_licences(source: &Path, target: &str) -> Result<()> {
     let text = licences::third_party("gocore-etcd-python", target)?;
     let write = || {
         // Other processes may be building too. They must not read half a file.
@@ -88,7 +90,7 @@ fn write_licences(source: &Path, target: &str) -> Result<(), String> {
         file.write_all(text.as_bytes())?;
         file.persist(source.join(licences::THIRD_PARTY)).map_err(|error| error.error).map(drop)
     };
-    write().map_err(|error| format!("{}: {error}", source.display()))
+    write().with_context(|| source.display().to_string())
 }
 
 #[cfg(test)]
