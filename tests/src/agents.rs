@@ -168,8 +168,8 @@ impl Programs {
 
     /// The missing languages with the reasons, on one line for a person; empty if none is missing.
     pub fn missing(&self) -> String {
-        let told = |(language, why): &(Language, String)| format!("{} ({why})", language.name());
-        self.missing.iter().map(told).collect::<Vec<_>>().join(", ")
+        let describe = |(language, why): &(Language, String)| format!("{} ({why})", language.name());
+        self.missing.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 }
 

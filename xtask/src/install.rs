@@ -22,7 +22,7 @@ pub(crate) struct Options {
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let to = destination(&options.prefix, options.destdir.as_deref())?;
-    let library = library::build(&options.profile)?.for_users(&Binutils::of_machine())?;
+    let library = library::build(&options.profile)?.stripped(&Binutils::of_machine())?;
     for file in install::install(&library, &to, "lib")? {
         println!("{}", file.display());
     }

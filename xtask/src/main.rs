@@ -20,17 +20,17 @@ use clap::{Args, Parser};
 #[command(bin_name = "cargo xtask")]
 enum Command {
     /// Show locks, elections, services and configuration in every language, on a private etcd or on yours
-    Demo(Passed),
+    Demo(Forwarded),
     /// Install what the other commands need, and list what the machine has
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
     Check,
     /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
-    Header(Passed),
+    Header(Forwarded),
     /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
-    Test(Passed),
+    Test(Forwarded),
     /// Run the library in simulated time, with faults: many schedules, or one seed
-    Simulate(Passed),
+    Simulate(Forwarded),
     /// Repeat the random scenarios with new seeds
     Soak(soak::Options),
     /// Install the C library, its headers and the files for pkg-config and CMake
@@ -40,31 +40,31 @@ enum Command {
     /// Build a release: the C library and gocore-etcd as archives, .deb and .rpm, wheels, the sdist and the crate
     Dist(dist::Options),
     /// Measure how long operations take, also with plain etcd-client, other Python packages and the Go package
-    Bench(Passed),
+    Bench(Forwarded),
 }
 
 // The arguments of another program.
 #[derive(Args)]
 #[command(disable_help_flag = true)]
-struct Passed {
+struct Forwarded {
     #[arg(allow_hyphen_values = true, trailing_var_arg = true)]
     args: Vec<String>,
 }
 
 fn main() -> ExitCode {
     let outcome = match Command::parse() {
-        Command::Demo(passed) => run::demo(&passed.args),
+        Command::Demo(forwarded) => run::demo(&forwarded.args),
         Command::Setup => run::demo(&["--setup".to_owned()]),
         Command::Check => check::run(),
-        Command::Header(passed) => run::program("header", "dev", &passed.args),
+        Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.
         Command::Test(_) => test::run(&std::env::args().skip(2).collect::<Vec<_>>()),
-        Command::Simulate(passed) => simulate::run(&passed.args),
+        Command::Simulate(forwarded) => simulate::run(&forwarded.args),
         Command::Soak(options) => soak::run(&options),
         Command::Install(options) => install::run(&options),
         Command::Wheel(options) => wheel::run(&options),
         Command::Dist(options) => dist::run(options),
-        Command::Bench(passed) => run::program("bench", "bench", &passed.args),
+        Command::Bench(forwarded) => run::program("bench", "bench", &forwarded.args),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

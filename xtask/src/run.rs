@@ -16,7 +16,7 @@ pub(crate) fn show(mut command: Command) -> Result<()> {
     Ok(())
 }
 
-/// Builds the demo with what it runs, and becomes it. It names no package, so the tests use the same build.
+/// Builds the demo with the programs that it runs, and executes it. No package is selected, so the tests reuse this build.
 pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
@@ -24,7 +24,7 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
     exec(&demo, args)
 }
 
-/// Builds the program in the folder `name` with one of cargo's profiles, and becomes it.
+/// Builds the program in the folder `name` with one of cargo's profiles, and executes it.
 pub(crate) fn program(name: &str, profile: &str, args: &[String]) -> Result<()> {
     eprintln!("building xtask/{name} ...");
     let build = cargo(&["build", "--locked", "--profile", profile, "--package", &format!("gocore-etcd-{name}")]);

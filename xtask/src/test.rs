@@ -21,9 +21,9 @@ const ALL: &str = "--all";
 /// to expire or a leader to be elected.
 pub(crate) const THREADS: &str = "6";
 
-/// Ends a test program that hangs, so that the others still run. It allows each program 30 minutes, because
+/// Terminates a test program that hangs, so that the others still run. It allows each program 30 minutes, because
 /// those with `--all` take long.
-const LIMIT: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "1800"];
+const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "1800"];
 
 /// The etcd that the tests use.
 pub(crate) struct Etcd {
@@ -58,10 +58,10 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     // SAFETY: plain system call, without a handler.
     unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
     let (tested, failures) =
-        if args.is_empty() { programs::all(with_env)? } else { programs::asked_for(with_env(command(&args))) };
+        if args.is_empty() { programs::all(with_env)? } else { programs::selected(with_env(command(&args))) };
     print!("{failures}");
-    let noted = fs::read_to_string(not_run.path())?;
-    println!("{etcd}; {}", last_words(&args, failures.any_was_run(), &noted));
+    let skipped = fs::read_to_string(not_run.path())?;
+    println!("{etcd}; {}", summary(&args, failures.any_was_run(), &skipped));
     if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
         // These have builds of their own.
         return tested.and(simulate::test()).and(show(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
@@ -74,7 +74,7 @@ fn command(args: &[String]) -> Command {
     // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end. With
     // `--all-features`, a package that is tested alone has the features that other packages enable in the workspace.
     // Without them, some of its tests would be left out silently.
-    let limit = format!("target.'cfg(target_os = \"linux\")'.runner = {LIMIT:?}");
+    let limit = format!("target.'cfg(target_os = \"linux\")'.runner = {TIMEOUT_COMMAND:?}");
     let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--all-features", "--config", &limit]);
     test.args(args.iter().filter(|arg| *arg != "--no-fail-fast"));
     test
@@ -84,31 +84,31 @@ fn command(args: &[String]) -> Command {
 const NAMED: usize = 3;
 
 /// The end of the output: what was not run, one line for each reason.
-fn last_words(args: &[String], any_was_run: bool, noted: &str) -> String {
+fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
     if !any_was_run {
         return "no test was run".to_owned();
     }
-    // Several tests may have noted the same.
+    // Several tests may have reported the same.
     let mut reasons = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for line in noted.lines() {
+    for line in skipped.lines() {
         let (what, why) = line.split_once(": ").unwrap_or((line, "no reason was given"));
         reasons.entry(why).or_default().insert(what);
     }
-    let mut words = match args {
+    let mut summary = match args {
         [] => "not run:".to_owned(),
-        _ => format!("only what was asked for was run ({}); of that not run:", args.join(" ")),
+        _ => format!("only the selected tests were run ({}); of those, not run:", args.join(" ")),
     };
     if reasons.is_empty() {
-        words += " nothing";
+        summary += " nothing";
     }
     for (why, what) in reasons {
         let mut named: Vec<_> = what.iter().take(NAMED).map(ToString::to_string).collect();
         if what.len() > NAMED {
             named.push(format!("{} more", what.len() - NAMED));
         }
-        words += &format!("\n  {} ({why})", named.join(", "));
+        summary += &format!("\n  {} ({why})", named.join(", "));
     }
-    words
+    summary
 }
 
 #[cfg(test)]

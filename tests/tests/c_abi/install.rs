@@ -35,7 +35,7 @@ impl Installed {
         let made = made(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
             drop(fs::remove_dir_all(&prefix));
             let staged = library_dir().join("staged");
-            let built = Library { shared, archive, target: host()? }.for_users(&Binutils::of_machine())?;
+            let built = Library { shared, archive, target: host()? }.stripped(&Binutils::of_machine())?;
             install(&built, &staged, "lib")?;
             Ok(fs::rename(&staged, &prefix)?)
         });

@@ -1,4 +1,4 @@
-//! The fourth act, configuration: two programs watch a YAML file with an overlay in etcd. Programs in other languages
+//! The fourth part, configuration: two programs watch a YAML file with an overlay in etcd. Programs in other languages
 //! change the overlay. Both watchers see each change, and a value of the wrong type changes nothing.
 
 use std::fs;
@@ -14,22 +14,22 @@ use super::workers::{Workers, number, text, time};
 
 const NAME: &str = "shop";
 
-const FOLLOWERS: [usize; 2] = [0, 3];
+const WATCHERS: [usize; 2] = [0, 3];
 const SAVERS: [usize; 2] = [1, 2];
 
-/// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
+/// Runs this part of the demo. Fails if it could not finish.
+pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let directory = tempfile::tempdir()?;
     let file = format!("{}/{NAME}.yaml, the base", directory.path().display());
     let overlay = format!("{}/config/{NAME}/ in etcd, on top of it", environment.prefix);
-    let followers = FOLLOWERS.map(|worker| names[worker].clone()).join(" and ");
-    let facts = [("file", file.as_str()), ("overlay", &overlay), ("followed by", &followers)];
+    let watchers = WATCHERS.map(|worker| names[worker].clone()).join(" and ");
+    let facts = [("file", file.as_str()), ("overlay", &overlay), ("watched by", &watchers)];
     output.title("Part 4: configuration", &facts);
-    let mut act = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
-    act.begins().await?;
-    act.changes().await?;
-    act.ends().await
+    let mut part = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
+    part.start_watchers().await?;
+    part.changes().await?;
+    part.finish().await
 }
 
 struct Configuration<'a> {
@@ -41,20 +41,20 @@ struct Configuration<'a> {
 }
 
 impl Configuration<'_> {
-    async fn begins(&mut self) -> Result<()> {
+    async fn start_watchers(&mut self) -> Result<()> {
         self.output.heading("1. Two programs read the file; nothing is in etcd yet");
-        for _ in 0..=FOLLOWERS[1] {
-            self.workers.start(&self.environment.prefix, &self.environment.endpoints).says("connected").await?;
+        for _ in 0..=WATCHERS[1] {
+            self.workers.start(&self.environment.prefix, &self.environment.endpoints).expect_event("connected").await?;
         }
         self.write_file("greeting: good morning\nport: 8080\n")?;
-        for worker in FOLLOWERS {
+        for worker in WATCHERS {
             let path = self.directory.path().to_string_lossy();
-            self.workers.worker(worker).ask(json!({"do": "configure", "name": NAME, "path": path}))?;
-            let configured = self.workers.worker(worker).says("configured").await?;
+            self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
+            let configured = self.workers.worker(worker).expect_event("configured").await?;
             // The first change is the one from the defaults to the values that were read.
-            self.workers.worker(worker).says("changed").await?;
-            let says = format!("has: {}", text(&configured, "is"));
-            self.output.at(time(&configured), Who::Worker(worker)).says(says);
+            self.workers.worker(worker).expect_event("changed").await?;
+            let message = format!("has: {}", text(&configured, "is"));
+            self.output.at(time(&configured), Who::Worker(worker)).print(message);
         }
         Ok(())
     }
@@ -67,14 +67,14 @@ impl Configuration<'_> {
         let second = self.both_see("greeting hello from C++, port 9090").await?;
         self.verdict.add("both programs see each change as a whole", first && second, "2 of 2".to_owned());
 
-        // This is not a valid port number, so the programs refuse the whole configuration.
+        // This is not a valid port number, so the programs reject the whole configuration.
         self.save(SAVERS[0], json!({"greeting": "never seen", "port": 70000})).await?;
-        for worker in FOLLOWERS {
-            let refused = self.workers.worker(worker).says("refused").await?;
-            self.output.at(time(&refused), Who::Worker(worker)).says("refuses it and keeps its configuration");
+        for worker in WATCHERS {
+            let refused = self.workers.worker(worker).expect_event("refused").await?;
+            self.output.at(time(&refused), Who::Worker(worker)).print("rejects it and keeps its configuration");
         }
         self.write_file("greeting: good evening\nport: 8081\n")?;
-        self.output.now(Who::Person).says("changes the file to: good evening, port 8081");
+        self.output.now(Who::Person).print("changes the file to: good evening, port 8081");
         self.save(SAVERS[1], json!({"port": 9091})).await?;
         let kept = self.both_see("greeting good evening, port 9091").await?;
         let seen = "the next change that both saw was a later one".to_owned();
@@ -91,21 +91,22 @@ impl Configuration<'_> {
         let shown = document.to_string();
         document["do"] = "save_config".into();
         document["name"] = NAME.into();
-        self.workers.worker(worker).ask(document)?;
-        let saved = self.workers.worker(worker).says("saved").await?;
+        self.workers.worker(worker).send(document)?;
+        let saved = self.workers.worker(worker).expect_event("saved").await?;
         let line = self.output.at(time(&saved), Who::Worker(worker)).revision(number(&saved, "revision"));
-        line.says(format!("saves {shown}"));
+        line.print(format!("saves {shown}"));
         Ok(())
     }
 
-    /// Waits until both followers have this configuration. Returns false if one of them had the refused configuration.
+    /// Waits until both watchers have this configuration. Returns false if one of them had the rejected configuration.
     async fn both_see(&mut self, expected: &str) -> Result<bool> {
         let mut lines = Vec::<PendingLine>::new();
-        for worker in FOLLOWERS {
+        for worker in WATCHERS {
             loop {
-                let event = self.workers.worker(worker).says("changed").await?;
+                let event = self.workers.worker(worker).expect_event("changed").await?;
                 let (old, new) = (text(&event, "old"), text(&event, "new"));
-                lines.push(self.output.at(time(&event), Who::Worker(worker)).reads(format!("had: {old}; has: {new}")));
+                lines
+                    .push(self.output.at(time(&event), Who::Worker(worker)).message(format!("had: {old}; has: {new}")));
                 if new.contains("never seen") {
                     return Ok(false);
                 }
@@ -118,8 +119,8 @@ impl Configuration<'_> {
         Ok(true)
     }
 
-    async fn ends(mut self) -> Result<Verdict> {
-        self.workers.leave().await?;
+    async fn finish(mut self) -> Result<Verdict> {
+        self.workers.close_all().await?;
         // The configuration outlives the programs, so it must be deleted here.
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
         self.environment.nothing_is_left(&mut self.verdict).await?;

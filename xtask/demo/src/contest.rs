@@ -1,9 +1,9 @@
-//! The names and texts in which the acts of lock and election differ. Both run the same steps.
+//! The names and messages in which the lock part and the election part differ. Both run the same steps.
 
 /// A lock or an election. One worker at a time owns or leads it.
 pub(crate) struct Contest {
-    /// The part of its key after the prefix.
-    pub(crate) room: &'static str,
+    /// The key segment after the prefix.
+    pub(crate) segment: &'static str,
     /// The key that is passed to the agents.
     pub(crate) key: &'static str,
     /// The key that the owners write, below the prefix.
@@ -11,7 +11,7 @@ pub(crate) struct Contest {
     /// Whether contenders have an identity for observers.
     pub(crate) identified: bool,
     pub(crate) agent: Protocol,
-    pub(crate) words: Words,
+    pub(crate) phrases: Phrases,
     pub(crate) promises: Promises,
 }
 
@@ -20,19 +20,19 @@ pub(crate) struct Protocol {
     pub(crate) contend: &'static str,
     pub(crate) contends: &'static str,
     pub(crate) won: &'static str,
-    pub(crate) ask: &'static str,
+    pub(crate) query: &'static str,
     /// Also the name of the event's field.
     pub(crate) answer: &'static str,
     pub(crate) write: &'static str,
-    pub(crate) give_back: &'static str,
-    pub(crate) given_back: &'static str,
+    pub(crate) release: &'static str,
+    pub(crate) released: &'static str,
 }
 
 /// Phrases for the output, whose subject is a worker.
-pub(crate) struct Words {
-    pub(crate) has_it: &'static str,
-    pub(crate) gives_it_back: &'static str,
-    /// What the worker has.
+pub(crate) struct Phrases {
+    pub(crate) holds: &'static str,
+    pub(crate) releases: &'static str,
+    /// What the worker holds.
     pub(crate) its: &'static str,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct Promises {
 }
 
 pub(crate) const LOCK: Contest = Contest {
-    room: "locks",
+    segment: "locks",
     key: "report",
     result: "result",
     identified: false,
@@ -53,13 +53,13 @@ pub(crate) const LOCK: Contest = Contest {
         contend: "lock",
         contends: "waiting",
         won: "acquired",
-        ask: "is_held",
+        query: "is_held",
         answer: "held",
         write: "put",
-        give_back: "unlock",
-        given_back: "unlocked",
+        release: "unlock",
+        released: "unlocked",
     },
-    words: Words { has_it: "holds the lock", gives_it_back: "unlocks", its: "its lock" },
+    phrases: Phrases { holds: "holds the lock", releases: "unlocks", its: "its lock" },
     promises: Promises {
         expiry: "a killed owner's lock is free after its TTL",
         loss: "a loss is reported before the next one owns it",
@@ -69,7 +69,7 @@ pub(crate) const LOCK: Contest = Contest {
 };
 
 pub(crate) const ELECTION: Contest = Contest {
-    room: "elections",
+    segment: "elections",
     key: "/leader/scheduler",
     result: "schedule",
     identified: true,
@@ -77,13 +77,13 @@ pub(crate) const ELECTION: Contest = Contest {
         contend: "campaign",
         contends: "campaigning",
         won: "leading",
-        ask: "is_leader",
+        query: "is_leader",
         answer: "leads",
         write: "lead_put",
-        give_back: "resign",
-        given_back: "resigned",
+        release: "resign",
+        released: "resigned",
     },
-    words: Words { has_it: "leads", gives_it_back: "resigns", its: "its leadership" },
+    phrases: Phrases { holds: "leads", releases: "resigns", its: "its leadership" },
     promises: Promises {
         expiry: "a killed leader is replaced after its TTL",
         loss: "a loss is reported before the next one leads",

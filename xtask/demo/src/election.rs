@@ -1,4 +1,4 @@
-//! The second act, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and the
+//! The second part, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and the
 //! fourth proclaims a new identity and resigns. A process that is not a candidate observes all of it.
 
 use anyhow::Result;
@@ -25,19 +25,19 @@ const OBSERVED: &str = "observed";
 /// Identity and token; None if there is no leader.
 type Leader = Option<(String, i64)>;
 
-/// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
+/// Runs this part of the demo. Fails if it could not finish.
+pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
-    let told = format!("{}, with a TTL of {} s", environment.key(&ELECTION), TTL.as_secs());
+    let description = format!("{}, with a TTL of {} s", environment.key(&ELECTION), TTL.as_secs());
     let (candidates, observer) = (names[..OBSERVER].join(", "), format!("{}, not a candidate", names[OBSERVER]));
-    let facts = [("election", told.as_str()), ("candidates", &candidates), ("observer", &observer)];
+    let facts = [("election", description.as_str()), ("candidates", &candidates), ("observer", &observer)];
     output.title("Part 2: an election", &facts);
     let scenario = Scenario::open(environment, workers, output, &ELECTION).await?;
     let mut election = Election { scenario, leaders: Vec::new(), seen: Vec::new() };
     election.all_campaign().await?;
-    election.leaders_come_and_go().await?;
+    election.leaders_change().await?;
     election.one_proclaims_and_resigns().await?;
-    election.ends().await
+    election.finish().await
 }
 
 struct Election<'a> {
@@ -52,50 +52,50 @@ impl Election<'_> {
     async fn all_campaign(&mut self) -> Result<()> {
         self.scenario.output.heading("1. One observes, and all others campaign, one after the other");
         self.scenario.start_all(CUT).await?;
-        self.scenario.workers.worker(OBSERVER).ask(json!({"do": "observe", "key": ELECTION.key}))?;
+        self.scenario.workers.worker(OBSERVER).send(json!({"do": "observe", "key": ELECTION.key}))?;
         self.leaders.push(None);
         self.next_seen().await?.print();
-        let leads = self.scenario.takes(KILLED).await?;
+        let leads = self.scenario.acquire_first(KILLED).await?;
         self.is_seen(KILLED, leads).await?;
         for candidate in [RESIGNS, CUT, LAST] {
-            self.scenario.waits(candidate).await?;
+            self.scenario.enqueue(candidate).await?;
         }
         Ok(())
     }
 
-    async fn leaders_come_and_go(&mut self) -> Result<()> {
+    async fn leaders_change(&mut self) -> Result<()> {
         let (output, cut) = (self.scenario.output, self.scenario.name(CUT));
         output.heading("2. The leader is killed");
-        let leads = self.scenario.dies(KILLED, RESIGNS).await?;
+        let leads = self.scenario.kill_owner(KILLED, RESIGNS).await?;
         self.is_seen(RESIGNS, leads).await?;
 
         output.heading("3. The leader resigns");
-        self.scenario.writes(RESIGNS).await?;
-        let leads = self.scenario.gives_on(RESIGNS, CUT).await?;
+        self.scenario.write(RESIGNS).await?;
+        let leads = self.scenario.hand_over(RESIGNS, CUT).await?;
         self.is_seen(CUT, leads).await?;
 
         output.heading(&format!("4. {cut} is cut off from etcd, but its connection stays open"));
-        let leads = self.scenario.is_cut_off(CUT, LAST).await?;
+        let leads = self.scenario.cut_off(CUT, LAST).await?;
         self.is_seen(LAST, leads).await?;
-        self.scenario.writes(LAST).await?;
-        self.scenario.comes_back(CUT).await
+        self.scenario.write(LAST).await?;
+        self.scenario.reconnect(CUT).await
     }
 
     async fn one_proclaims_and_resigns(&mut self) -> Result<()> {
         self.scenario.output.heading("5. The last leader proclaims a new identity, then resigns");
         let identity = format!("{}, ready for work", self.scenario.identity(LAST));
-        let proclaims = self.scenario.at(boottime(), LAST).reads(format!("proclaims \"{identity}\""));
-        self.scenario.workers.worker(LAST).ask(json!({"do": "proclaim", "identity": identity}))?;
-        self.scenario.workers.worker(LAST).says("proclaimed").await?;
+        let proclaims = self.scenario.at(boottime(), LAST).message(format!("proclaims \"{identity}\""));
+        self.scenario.workers.worker(LAST).send(json!({"do": "proclaim", "identity": identity}))?;
+        self.scenario.workers.worker(LAST).expect_event("proclaimed").await?;
         let leader = Some((identity, self.token()));
         self.observer_sees(leader.clone(), proclaims).await?;
-        let (leads, _) = self.scenario.has_it(LAST).await?;
+        let (leads, _) = self.scenario.holds(LAST).await?;
         let kept = leads && self.seen.last() == Some(&leader);
         let seen = shown(&self.seen[self.seen.len() - 1..]);
         self.scenario.verdict.add("a new identity is seen, and the token stays", kept, seen);
 
-        let resigns = self.scenario.gives_back(LAST)?;
-        self.scenario.workers.worker(LAST).says(ELECTION.agent.given_back).await?;
+        let resigns = self.scenario.release(LAST)?;
+        self.scenario.workers.worker(LAST).expect_event(ELECTION.agent.released).await?;
         self.observer_sees(None, resigns).await
     }
 
@@ -119,23 +119,23 @@ impl Election<'_> {
     }
 
     async fn next_seen(&mut self) -> Result<PendingLine> {
-        let event = self.scenario.workers.worker(OBSERVER).says(OBSERVED).await?;
+        let event = self.scenario.workers.worker(OBSERVER).expect_event(OBSERVED).await?;
         let line = self.scenario.at(time(&event), OBSERVER);
         let leader = leader(&event);
-        let told = match &leader {
+        let line = match &leader {
             Some((identity, token)) => {
                 let line = line.token(*token).revision(number(&event, "revision"));
-                line.reads(format!("observes: \"{identity}\" leads"))
+                line.message(format!("observes: \"{identity}\" leads"))
             }
-            None => line.reads("observes: no leader"),
+            None => line.message("observes: no leader"),
         };
         self.seen.push(leader);
-        Ok(told)
+        Ok(line)
     }
 
-    async fn ends(mut self) -> Result<Verdict> {
-        let last_words = self.scenario.ends().await?;
-        self.seen.extend(last_words[OBSERVER].iter().filter(|event| event.name() == OBSERVED).map(leader));
+    async fn finish(mut self) -> Result<Verdict> {
+        let remaining_events = self.scenario.finish().await?;
+        self.seen.extend(remaining_events[OBSERVER].iter().filter(|event| event.name() == OBSERVED).map(leader));
         let tokens = |(_, token): &(String, i64)| token.to_string();
         let held = self.seen == self.leaders;
         let seen = if held {

@@ -19,7 +19,7 @@ use super::output::Who;
 use super::verdict::Verdict;
 use super::workers::Workers;
 
-/// How long etcd may take to answer.
+/// How long etcd may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Environment {
@@ -29,9 +29,9 @@ pub(crate) struct Environment {
     pub(crate) endpoints: Vec<String>,
     /// A proxy in front of the first endpoint.
     pub(crate) proxy: Proxy,
-    /// The demo's own prefix. Nobody else has keys below it.
+    /// The demo's own prefix. No other program has keys below it.
     pub(crate) prefix: String,
-    /// The directory in which programs keep what they need to start without etcd. Removed after they have ended.
+    /// The directory in which programs cache what they need to start without etcd. Removed after they have exited.
     pub(crate) cache: TempDir,
     client: Client,
     /// The last field, so that the clients are dropped first.
@@ -54,7 +54,7 @@ pub(crate) struct Deletion {
 
 impl Environment {
     /// Starts a private etcd, or connects to the user's.
-    pub(crate) async fn set(options: &Options) -> Result<Environment> {
+    pub(crate) async fn start(options: &Options) -> Result<Environment> {
         let (endpoints, private) = if options.endpoints.is_empty() {
             // With fsync and etcd's default timing, as users run it.
             let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
@@ -78,31 +78,31 @@ impl Environment {
 
     /// The full key of a lock or an election, without the part that identifies the contender.
     pub(crate) fn key(&self, contest: &Contest) -> String {
-        format!("{}/{}/{}", self.prefix, contest.room, contest.key.trim_matches('/'))
+        format!("{}/{}/{}", self.prefix, contest.segment, contest.key.trim_matches('/'))
     }
 
     /// The contenders in the queue, in order of arrival.
     pub(crate) async fn queue(&self, contest: &str) -> Result<Vec<Contender>> {
         let options = GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend);
-        let answer = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.context("etcd")?;
+        let response = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.context("etcd")?;
         let contender = |kv: &etcd_client::KeyValue| Contender {
             key: String::from_utf8_lossy(kv.key()).into_owned(),
             revision: kv.create_revision(),
             lease: kv.lease(),
         };
-        Ok(answer.kvs().iter().map(contender).collect())
+        Ok(response.kvs().iter().map(contender).collect())
     }
 
     /// The TTL that etcd has granted to a lease.
     pub(crate) async fn granted(&self, lease: i64) -> Result<Duration> {
-        let answer = self.client.lease_client().time_to_live(lease, None).await.context("etcd")?;
-        Ok(Duration::from_secs(answer.granted_ttl().try_into().unwrap_or(0)))
+        let response = self.client.lease_client().time_to_live(lease, None).await.context("etcd")?;
+        Ok(Duration::from_secs(response.granted_ttl().try_into().unwrap_or(0)))
     }
 
     /// The value of a key and its mod revision.
     pub(crate) async fn read(&self, key: &str) -> Result<(String, i64)> {
-        let answer = self.client.kv_client().get(key, None).await.context("etcd")?;
-        let kv = answer.kvs().first().with_context(|| format!("{key} is not in etcd"))?;
+        let response = self.client.kv_client().get(key, None).await.context("etcd")?;
+        let kv = response.kvs().first().with_context(|| format!("{key} is not in etcd"))?;
         Ok((String::from_utf8_lossy(kv.value()).into_owned(), kv.mod_revision()))
     }
 
@@ -116,15 +116,16 @@ impl Environment {
     }
 
     /// The remaining keys below the prefix and, in a private etcd, the remaining leases.
-    pub(crate) async fn left(&self) -> Result<Vec<String>> {
+    pub(crate) async fn remaining(&self) -> Result<Vec<String>> {
         let below = GetOptions::new().with_prefix().with_keys_only();
         let found = self.client.kv_client().get(format!("{}/", self.prefix), Some(below)).await.context("etcd")?;
-        let mut left: Vec<_> = found.kvs().iter().map(|kv| String::from_utf8_lossy(kv.key()).into_owned()).collect();
+        let mut remaining: Vec<_> =
+            found.kvs().iter().map(|kv| String::from_utf8_lossy(kv.key()).into_owned()).collect();
         if self.private.is_some() {
             let leases = self.client.lease_client().leases().await.context("etcd")?;
-            left.extend(leases.leases().iter().map(|lease| format!("lease {:x}", lease.id())));
+            remaining.extend(leases.leases().iter().map(|lease| format!("lease {:x}", lease.id())));
         }
-        Ok(left)
+        Ok(remaining)
     }
 
     /// Watches for deletions of contenders, from now on.
@@ -134,13 +135,13 @@ impl Environment {
             self.client.watch_client().watch(format!("{contest}/"), Some(options)).await.context("etcd")?;
         let (sender, seen) = mpsc::unbounded_channel();
         tokio::spawn(async move {
-            while let Ok(Some(answer)) = stream.message().await {
+            while let Ok(Some(response)) = stream.message().await {
                 let at = boottime();
-                let deleted = answer.events().iter().filter(|event| event.event_type() == EventType::Delete);
+                let deleted = response.events().iter().filter(|event| event.event_type() == EventType::Delete);
                 for kv in deleted.filter_map(|event| event.kv()) {
                     let key = String::from_utf8_lossy(kv.key()).into_owned();
                     if sender.send(Deletion { key, revision: kv.mod_revision(), at }).is_err() {
-                        // The act has ended.
+                        // The part has ended.
                         return;
                     }
                 }
@@ -171,7 +172,7 @@ impl Environment {
         (Who::Network, "drops every packet between the callers and etcd")
     }
 
-    /// Ends what [`stop`](Self::stop) has done.
+    /// Reverts [`stop`](Self::stop).
     pub(crate) async fn resume(&mut self) -> Result<(Who, &'static str)> {
         if self.private.is_some() {
             self.restart().await?;
@@ -181,17 +182,17 @@ impl Environment {
         Ok((Who::Network, "lets all packets through again"))
     }
 
-    /// Waits until the programs have kept this many files.
+    /// Waits until the programs have written this many cache files.
     pub(crate) async fn until_cached(&self, files: usize) -> Result<()> {
         let end = boottime() + 4 * TIMEOUT;
         loop {
             let entries = std::fs::read_dir(self.cache.path())?;
-            let kept = entries.flatten().filter(|entry| entry.path().extension().is_some_and(|name| name == "cache"));
-            if kept.count() >= files {
+            let cached = entries.flatten().filter(|entry| entry.path().extension().is_some_and(|name| name == "cache"));
+            if cached.count() >= files {
                 return Ok(());
             }
             if boottime() > end {
-                bail!("the programs have kept nothing for a start without etcd");
+                bail!("the programs have written no cache files");
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -212,15 +213,15 @@ impl Environment {
         Ok(())
     }
 
-    /// Adds to the verdict whether the act has left anything in etcd.
+    /// Adds to the verdict whether the part has left anything in etcd.
     pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Result<()> {
-        let left = self.left().await?;
-        let seen = if left.is_empty() { "no key, no lease".to_owned() } else { left.join(", ") };
-        verdict.add("nothing is left in etcd", left.is_empty(), seen);
+        let remaining = self.remaining().await?;
+        let seen = if remaining.is_empty() { "no key, no lease".to_owned() } else { remaining.join(", ") };
+        verdict.add("nothing is left in etcd", remaining.is_empty(), seen);
         Ok(())
     }
 
-    /// Ends the workers and removes everything that they have left in etcd.
+    /// Stops the workers and removes everything that they have left in etcd.
     pub(crate) async fn clear(self, mut workers: Workers) -> Result<()> {
         if self.private.is_some() {
             // A private etcd is removed completely.
@@ -228,16 +229,16 @@ impl Environment {
         }
         // A worker that was cut off must be able to close too.
         self.proxy.pass();
-        workers.ask_to_close();
+        workers.send_close();
         // A worker that waits in a queue reads no commands until its key is deleted.
-        let swept = self.sweep().await;
-        workers.ended().await;
-        let swept = swept.and(self.sweep().await);
-        swept.with_context(|| format!("keys may be left below {}", self.prefix))
+        let deleted = self.delete_all().await;
+        workers.wait_exited().await;
+        let deleted = deleted.and(self.delete_all().await);
+        deleted.with_context(|| format!("keys may be left below {}", self.prefix))
     }
 
     /// Revokes the leases of all keys below the prefix, and deletes keys without a lease.
-    async fn sweep(&self) -> Result<(), etcd_client::Error> {
+    async fn delete_all(&self) -> Result<(), etcd_client::Error> {
         let (mut kv, below) = (self.client.kv_client(), format!("{}/", self.prefix));
         // Read the values too: with keys only, etcd 3.7 does not return the leases.
         let found = kv.get(below.as_str(), Some(GetOptions::new().with_prefix())).await?;
@@ -262,7 +263,7 @@ impl Deletions {
                     return Ok(deletion);
                 }
             }
-            Err(anyhow!("the watch that waits for the end of {key} broke"))
+            Err(anyhow!("the watch that waits for the deletion of {key} failed"))
         };
         let limit = 4 * TIMEOUT;
         timeout(limit, gone).await.unwrap_or_else(|_| Err(anyhow!("{key} is still there after {limit:?}")))
@@ -282,5 +283,5 @@ async fn reachable(endpoint: &str) -> Result<SocketAddr> {
             return Ok(address);
         }
     }
-    Err(anyhow!("nothing answers at {endpoint}; the demo needs the first endpoint, so name one that works first"))
+    Err(anyhow!("cannot connect to {endpoint}; the demo needs the first endpoint, so list a working one first"))
 }

@@ -15,63 +15,63 @@ const EXPIRY: Duration = Duration::from_secs(2);
 
 impl Scenario<'_> {
     /// Kills the worker that owns the lock or leads, and waits until the next one does.
-    pub(crate) async fn dies(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
+    pub(crate) async fn kill_owner(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let owner = self.owner().await?;
         let granted = self.environment.granted(owner.lease).await?;
         let killed = boottime();
         self.workers.worker(worker).kill();
-        self.at(killed, worker).says("killed by SIGKILL");
+        self.at(killed, worker).print("killed by SIGKILL");
         let gone = self.deletions.of(&owner.key).await?;
         let expired = format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.short(&owner.key));
-        self.output.at(gone.at, Who::Etcd).revision(gone.revision).says(expired);
-        let won = self.workers.worker(next).says(self.contest.agent.won).await?;
+        self.output.at(gone.at, Who::Etcd).revision(gone.revision).print(expired);
+        let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let took = time(&won).saturating_sub(killed);
         let seen = format!("after {:.2} s, with a granted TTL of {} s", took.as_secs_f64(), granted.as_secs());
         self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY, seen);
-        let says = format!("{}, {:.2} s after the kill", self.contest.words.has_it, took.as_secs_f64());
-        Ok(self.wins(next, &won, &says))
+        let message = format!("{}, {:.2} s after the kill", self.contest.phrases.holds, took.as_secs_f64());
+        Ok(self.record_turn(next, &won, &message))
     }
 
     /// Cuts off a worker that is connected through the proxy, and waits until the next one owns the lock or leads.
-    pub(crate) async fn is_cut_off(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
-        let (name, words) = (self.name(worker), &self.contest.words);
+    pub(crate) async fn cut_off(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
+        let (name, phrases) = (self.name(worker), &self.contest.phrases);
         let owner = self.owner().await?;
         self.environment.proxy.black_hole();
         let drops = format!("drops every packet between {name} and etcd; no connection breaks");
-        self.output.now(Who::Network).says(drops);
-        let lost = time(&self.workers.worker(worker).says("lost").await?);
-        self.at(lost, worker).says(format!("reports that {} is lost", words.its));
-        let (believes, asked) = self.has_it(worker).await?;
-        self.at(asked, worker).says(format!("{} returns {believes}", self.contest.agent.ask));
+        self.output.now(Who::Network).print(drops);
+        let lost = time(&self.workers.worker(worker).expect_event("lost").await?);
+        self.at(lost, worker).print(format!("reports that {} is lost", phrases.its));
+        let (believes, asked) = self.holds(worker).await?;
+        self.at(asked, worker).print(format!("{} returns {believes}", self.contest.agent.query));
         let gone = self.deletions.of(&owner.key).await?;
         let expired =
             format!("its lease expired: {} is deleted, {} later", self.short(&owner.key), ahead(lost, gone.at));
-        self.output.at(gone.at, Who::Etcd).revision(gone.revision).says(expired);
-        let won = self.workers.worker(next).says(self.contest.agent.won).await?;
+        self.output.at(gone.at, Who::Etcd).revision(gone.revision).print(expired);
+        let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let (first, then) = (ahead(lost, gone.at), ahead(lost, time(&won)));
         let still = if believes { "; but it still claims it" } else { "" };
         let seen = format!("{first} before etcd deleted its key, {then} before the next one{still}");
         let in_time = lost < gone.at.min(time(&won)) && !believes;
         self.verdict.add(self.contest.promises.loss, in_time, seen);
-        Ok(self.wins(next, &won, &format!("{}, {then} after {name} reported the loss", words.has_it)))
+        Ok(self.record_turn(next, &won, &format!("{}, {then} after {name} reported the loss", phrases.holds)))
     }
 
     /// Restores the network. The worker then tries a write with its old token, which etcd must refuse.
-    pub(crate) async fn comes_back(&mut self, worker: usize) -> Result<()> {
+    pub(crate) async fn reconnect(&mut self, worker: usize) -> Result<()> {
         self.environment.proxy.pass();
-        self.output.now(Who::Network).says("lets all packets through again");
+        self.output.now(Who::Network).print("lets all packets through again");
         let before = self.environment.read(&self.result).await?;
         let token = self.turns.iter().find(|turn| turn.worker == worker).map_or(0, |turn| turn.token);
         let write = self.put(&format!("by {}, too late", self.name(worker)));
-        self.workers.worker(worker).ask(write)?;
+        self.workers.worker(worker).send(write)?;
         let answer = self.workers.worker(worker).outcome_of_write().await?;
         let (kind, refused) = (text(&answer, "kind"), answer.name() == "failed");
         let outcome = if refused { format!("is refused: {kind}") } else { "succeeds".to_owned() };
-        let says = format!("tries to write with its old token; this {outcome}");
-        self.at(answer.at, worker).token(token).says(says);
+        let message = format!("tries to write with its old token; this {outcome}");
+        self.at(answer.at, worker).token(token).print(message);
         let after = self.environment.read(&self.result).await?;
         let (value, revision) = &after;
-        self.output.now(Who::Etcd).revision(*revision).says(format!("still has {} = \"{value}\"", self.result));
+        self.output.now(Who::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result));
         let seen = format!("{kind}; the value is still \"{value}\"");
         self.verdict.add("a write with an old token is refused", refused && kind == "Lost" && before == after, seen);
         Ok(())

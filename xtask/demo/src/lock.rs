@@ -1,4 +1,4 @@
-//! The first act, a lock. The first owner is killed, the following ones unlock, the last but one is cut off from etcd,
+//! The first part, a lock. The first owner is killed, the following ones unlock, the last but one is cut off from etcd,
 //! and the last then acquires the lock.
 
 use std::time::Duration;
@@ -13,22 +13,22 @@ use super::scenario::{Scenario, TTL};
 use super::verdict::Verdict;
 use super::workers::Workers;
 
-/// Longer than the TTL, to show that a living owner keeps the lock.
+/// Longer than the TTL, to show that an owner that is running keeps the lock.
 const HOLD: Duration = Duration::from_secs(3);
 
-/// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(
+/// Runs this part of the demo. Fails if it could not finish.
+pub(crate) async fn run(
     environment: &Environment,
     workers: &mut Workers,
     missing: &str,
     output: &Output,
 ) -> Result<Verdict> {
-    let told = format!("{}, with a TTL of {} s", environment.key(&LOCK), TTL.as_secs());
+    let description = format!("{}, with a TTL of {} s", environment.key(&LOCK), TTL.as_secs());
     let each =
         format!("{}: each is a process that uses the library like any other program", workers.names().join(", "));
     let mut facts = vec![
         ("etcd", environment.etcd.as_str()),
-        ("lock", &told),
+        ("lock", &description),
         ("workers", &each),
         ("time", "seconds on CLOCK_BOOTTIME, which all processes share; each process measures its own events"),
     ];
@@ -42,38 +42,38 @@ pub(crate) async fn play(
     all_contend(&mut scenario, cut, last).await?;
 
     output.heading("2. The owner is killed");
-    scenario.dies(0, 1).await?.print();
+    scenario.kill_owner(0, 1).await?.print();
 
     output.heading("3. The others get the lock in order of arrival, and keep it until they unlock");
     for worker in 1..cut {
-        scenario.writes(worker).await?;
-        scenario.gives_on(worker, worker + 1).await?.print();
+        scenario.write(worker).await?;
+        scenario.hand_over(worker, worker + 1).await?.print();
     }
-    scenario.writes(cut).await?;
-    keeps_it(&mut scenario, cut).await?;
+    scenario.write(cut).await?;
+    check_still_held(&mut scenario, cut).await?;
 
     output.heading(&format!("4. {} is cut off from etcd, but its connection stays open", scenario.name(cut)));
-    scenario.is_cut_off(cut, last).await?.print();
-    scenario.writes(last).await?;
-    scenario.comes_back(cut).await?;
-    scenario.ends().await?;
+    scenario.cut_off(cut, last).await?.print();
+    scenario.write(last).await?;
+    scenario.reconnect(cut).await?;
+    scenario.finish().await?;
     Ok(scenario.verdict)
 }
 
 async fn all_contend(scenario: &mut Scenario<'_>, cut: usize, last: usize) -> Result<()> {
     scenario.output.heading("1. All ask for the same lock, one after the other");
     scenario.start_all(cut).await?;
-    scenario.takes(0).await?.print();
+    scenario.acquire_first(0).await?.print();
     for worker in 1..=last {
-        scenario.waits(worker).await?;
+        scenario.enqueue(worker).await?;
     }
-    keeps_it(scenario, 0).await
+    check_still_held(scenario, 0).await
 }
 
-async fn keeps_it(scenario: &mut Scenario<'_>, worker: usize) -> Result<()> {
+async fn check_still_held(scenario: &mut Scenario<'_>, worker: usize) -> Result<()> {
     sleep(HOLD).await;
-    let (held, at) = scenario.has_it(worker).await?;
-    let says = if held { "still holds the lock, after more than its TTL" } else { "no longer holds the lock" };
-    scenario.at(at, worker).says(says);
+    let (held, at) = scenario.holds(worker).await?;
+    let message = if held { "still holds the lock, after more than its TTL" } else { "no longer holds the lock" };
+    scenario.at(at, worker).print(message);
     if held { Ok(()) } else { Err(anyhow!("{} lost its lock although nothing had failed", scenario.name(worker))) }
 }

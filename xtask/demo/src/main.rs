@@ -2,11 +2,11 @@
 //!
 //! - [`environment`]: the etcd server, private or the user's own, and the cleanup afterwards
 //! - [`build`]: builds the agent programs, one per language
-//! - [`setup`]: `cargo xtask setup`, which builds the same and ends
+//! - [`setup`]: `cargo xtask setup`, which builds the same and exits
 //! - [`workers`]: the agents, each in its own OS process
-//! - [`lock`], [`election`], [`services`], [`configuration`], [`restart`]: the five parts of the demo, called acts
-//! - [`shell`]: the end, with the command line
-//! - [`contest`]: the names and texts in which lock and election differ
+//! - [`lock`], [`election`], [`services`], [`configuration`], [`restart`]: the five parts of the demo
+//! - [`shell`]: a last step, which shows the command line
+//! - [`contest`]: the names and messages in which the lock and the election differ
 //! - [`scenario`], [`fault`]: the steps that lock and election share
 //! - [`output`]: formats the output
 //! - [`verdict`]: lists the promises and whether they held
@@ -58,13 +58,13 @@ fn run(options: &Options) -> Result<()> {
         return setup::run();
     }
     if options.endpoints.is_empty() {
-        // Download etcd before listening for signals, because it may take long and Ctrl-C must still end it.
+        // Download etcd before listening for signals, because it may take long and Ctrl-C must still interrupt it.
         Etcd::locate()?;
     }
     let programs = build::programs()?;
     let [.., command_line] = build::files()?;
     let runtime = Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(play(options, programs, &command_line))
+    runtime.block_on(demonstrate(options, programs, &command_line))
 }
 
 /// Shows locks, elections, services and configuration in every language, on a private etcd or on yours.
@@ -85,23 +85,23 @@ struct Options {
 fn endpoint(argument: &str) -> Result<String, &'static str> {
     match argument.trim().trim_start_matches("http://") {
         "" => Err("an endpoint is empty"),
-        endpoint if endpoint.contains("://") => Err("the demo uses plain http; TLS is for the library"),
+        endpoint if endpoint.contains("://") => Err("the demo supports plain http only"),
         endpoint => Ok(endpoint.to_owned()),
     }
 }
 
-/// Runs the demo. A signal ends it at any time; everything it has created is removed in each case.
-async fn play(options: &Options, programs: Programs, command_line: &Path) -> Result<()> {
+/// Runs the demo. A signal interrupts it at any time. Everything it has created is removed in any case.
+async fn demonstrate(options: &Options, programs: Programs, command_line: &Path) -> Result<()> {
     let mut signals = Signals::listen()?;
     let mut environment = tokio::select! {
-        environment = Environment::set(options) => environment?,
+        environment = Environment::start(options) => environment?,
         () = signals.any() => bail!(INTERRUPTED),
     };
     let missing = programs.missing();
     let mut workers = Workers::of(programs.here);
-    let output = Output::begin(workers.names());
+    let output = Output::start(workers.names());
     let outcome = tokio::select! {
-        outcome = acts(&mut environment, &mut workers, &missing, command_line, &output) => outcome,
+        outcome = parts(&mut environment, &mut workers, &missing, command_line, &output) => outcome,
         () = signals.any() => {
             output.interrupted();
             Err(anyhow!(INTERRUPTED))
@@ -113,21 +113,21 @@ async fn play(options: &Options, programs: Programs, command_line: &Path) -> Res
     Ok(())
 }
 
-/// Runs all acts, one after the other, each with new workers. Fails if an act could not finish or a promise did not
+/// Runs all parts, one after the other, each with new workers. Fails if a part could not finish or a promise did not
 /// hold.
-async fn acts(
+async fn parts(
     environment: &mut Environment,
     workers: &mut Workers,
     missing: &str,
     command_line: &Path,
     output: &Output,
 ) -> Result<()> {
-    let first = lock::play(environment, workers, missing, output).await?.print(output);
-    let second = election::play(environment, workers, output).await?.print(output);
-    let third = services::play(environment, workers, output).await?.print(output);
-    let fourth = configuration::play(environment, workers, output).await?.print(output);
-    let fifth = restart::play(environment, workers, output).await?.print(output);
-    shell::play(environment, command_line, output).await?;
+    let first = lock::run(environment, workers, missing, output).await?.print(output);
+    let second = election::run(environment, workers, output).await?.print(output);
+    let third = services::run(environment, workers, output).await?.print(output);
+    let fourth = configuration::run(environment, workers, output).await?.print(output);
+    let fifth = restart::run(environment, workers, output).await?.print(output);
+    shell::run(environment, command_line, output).await?;
     verdict::outcome(first + second + third + fourth + fifth)
 }
 

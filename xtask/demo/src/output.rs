@@ -1,4 +1,4 @@
-//! Formats the output: one line per event, in columns, with a title for each act and a heading for each step.
+//! Formats the output: one line per event, in columns, with a title for each part and a heading for each step.
 
 use std::env;
 use std::fmt::{Display, Write as _};
@@ -28,15 +28,15 @@ pub(crate) enum Who {
 /// Writes to stdout. Errors are ignored, because the reader may have closed the pipe.
 pub(crate) struct Output {
     workers: Vec<String>,
-    began: Duration,
+    started: Duration,
     colourful: bool,
 }
 
 impl Output {
     /// Starts the clock of the output.
-    pub(crate) fn begin(workers: Vec<String>) -> Output {
+    pub(crate) fn start(workers: Vec<String>) -> Output {
         let colourful = io::stdout().is_terminal() && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
-        Output { workers, began: boottime(), colourful }
+        Output { workers, started: boottime(), colourful }
     }
 
     /// The name of a worker.
@@ -44,7 +44,7 @@ impl Output {
         &self.workers[worker]
     }
 
-    /// Prints a title with facts about the act.
+    /// Prints a title with facts about the part.
     pub(crate) fn title(&self, title: &str, facts: &[(&str, &str)]) {
         let mut text = format!("\n{}\n\n", self.paint(BOLD, title));
         for (name, value) in facts {
@@ -58,9 +58,9 @@ impl Output {
         print(&format!("\n  {}", self.paint(BOLD, heading)));
     }
 
-    /// Starts a line about an event at this time; [`Line::says`] prints it.
+    /// Starts a line about an event at this time; [`Line::print`] prints it.
     pub(crate) fn at(&self, at: Duration, who: Who) -> Line<'_> {
-        Line { teller: self, at, who, token: None, revision: None }
+        Line { output: self, at, who, token: None, revision: None }
     }
 
     /// Starts a line about an event that happens now.
@@ -78,12 +78,12 @@ impl Output {
     }
 
     pub(crate) fn interrupted(&self) {
-        print(&format!("\n  {}", self.paint(DIM, "interrupted: clearing up")));
+        print(&format!("\n  {}", self.paint(DIM, "interrupted: cleaning up")));
     }
 
-    fn signed(&self, who: Who) -> String {
+    fn label(&self, who: Who) -> String {
         let (name, colour) = match who {
-            Who::Worker(place) => (self.name(place), COLOURS[place % COLOURS.len()]),
+            Who::Worker(index) => (self.name(index), COLOURS[index % COLOURS.len()]),
             Who::Etcd => ("etcd", "34"),
             Who::Network => ("network", RED),
             Who::Person => ("a person", BOLD),
@@ -99,7 +99,7 @@ impl Output {
 /// A line without its text.
 #[must_use]
 pub(crate) struct Line<'a> {
-    teller: &'a Output,
+    output: &'a Output,
     at: Duration,
     who: Who,
     token: Option<i64>,
@@ -119,14 +119,14 @@ impl Line<'_> {
         self
     }
 
-    pub(crate) fn says(self, what: impl Display) {
-        self.reads(what).print();
+    pub(crate) fn print(self, what: impl Display) {
+        self.message(what).print();
     }
 
     /// Completes the line without printing it.
-    pub(crate) fn reads(self, what: impl Display) -> PendingLine {
-        let seconds = self.at.saturating_sub(self.teller.began).as_secs_f64();
-        let who = self.teller.signed(self.who);
+    pub(crate) fn message(self, what: impl Display) -> PendingLine {
+        let seconds = self.at.saturating_sub(self.output.started).as_secs_f64();
+        let who = self.output.label(self.who);
         let number = |number: Option<i64>| number.map(|number| number.to_string()).unwrap_or_default();
         let (token, revision) = (number(self.token), number(self.revision));
         PendingLine { at: self.at, text: format!("  {seconds:>7.3}  {who}  {token:>5}  {revision:>8}  {what}") }

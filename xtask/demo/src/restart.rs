@@ -1,5 +1,5 @@
-//! The fifth act, starting without etcd: four programs use a service and a configuration. etcd is stopped, the programs are
-//! killed and start again, and serve with what they knew last. When etcd is back, they follow it again.
+//! The fifth part, starting without etcd: four programs use a service and a configuration. etcd is stopped, the programs are
+//! killed and start again, and serve with the cached state. When etcd is back, they get updates again.
 
 use std::time::Duration;
 
@@ -20,17 +20,17 @@ const SERVER: usize = 0;
 /// The programs that are killed.
 const CALLERS: std::ops::Range<usize> = 1..5;
 
-/// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
+/// Runs this part of the demo. Fails if it could not finish.
+pub(crate) async fn run(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let (cache, callers) = (environment.cache.path().display().to_string(), names[CALLERS].join(", "));
     let facts = [("cache_dir", cache.as_str()), ("service", &names[SERVER]), ("callers", &callers)];
     output.title("Part 5: starting without etcd", &facts);
-    let mut act = Restart { environment, workers, output, verdict: Verdict::default() };
-    act.all_start().await?;
-    act.callers_start_again().await?;
-    act.etcd_is_back().await?;
-    act.ends().await
+    let mut part = Restart { environment, workers, output, verdict: Verdict::default() };
+    part.all_start().await?;
+    part.callers_start_again().await?;
+    part.etcd_is_back().await?;
+    part.finish().await
 }
 
 struct Restart<'a> {
@@ -43,13 +43,13 @@ struct Restart<'a> {
 impl Restart<'_> {
     async fn all_start(&mut self) -> Result<()> {
         self.output.heading("1. One program offers a service, the others call it");
-        self.workers.start(&self.environment.prefix, &self.environment.endpoints).says("connected").await?;
+        self.workers.start(&self.environment.prefix, &self.environment.endpoints).expect_event("connected").await?;
         self.save(9090).await?;
         let register =
             json!({"do": "register", "name": NAME, "id": "shop-1", "address": "10.0.0.1:8080", "ttl_ms": 15000});
-        self.workers.worker(SERVER).ask(register)?;
-        let registered = self.workers.worker(SERVER).says("registered").await?;
-        self.output.at(time(&registered), Who::Worker(SERVER)).says(format!("registers {INSTANCE}"));
+        self.workers.worker(SERVER).send(register)?;
+        let registered = self.workers.worker(SERVER).expect_event("registered").await?;
+        self.output.at(time(&registered), Who::Worker(SERVER)).print(format!("registers {INSTANCE}"));
         let Environment { prefix, proxy, cache, .. } = &*self.environment;
         for _ in CALLERS {
             self.workers.start_with_cache(prefix, &[proxy.endpoint()], cache.path());
@@ -62,14 +62,14 @@ impl Restart<'_> {
 
     async fn callers_start_again(&mut self) -> Result<()> {
         self.output.heading("2. etcd is stopped, and the callers are killed and start again");
-        let (who, says) = self.environment.stop();
-        self.output.now(who).says(says);
+        let (who, message) = self.environment.stop();
+        self.output.now(who).print(message);
         let (mut slowest, mut all_serve) = (Duration::ZERO, true);
         for worker in CALLERS {
             let Environment { prefix, proxy, cache, .. } = &*self.environment;
             self.workers.start_again(worker, prefix, &[proxy.endpoint()], cache.path());
-            self.output.now(Who::Worker(worker)).says("killed by SIGKILL, and started again");
-            self.workers.worker(worker).says("connected").await?;
+            self.output.now(Who::Worker(worker)).print("killed by SIGKILL, and started again");
+            self.workers.worker(worker).expect_event("connected").await?;
             let connected = boottime();
             all_serve &= self.serves(worker, 9090).await?;
             slowest = slowest.max(boottime().saturating_sub(connected));
@@ -81,47 +81,47 @@ impl Restart<'_> {
 
     async fn etcd_is_back(&mut self) -> Result<()> {
         self.output.heading("3. etcd is back, and the configuration changes");
-        let (who, says) = self.environment.resume().await?;
-        self.output.now(who).says(says);
+        let (who, message) = self.environment.resume().await?;
+        self.output.now(who).print(message);
         self.save(9091).await?;
         for worker in CALLERS {
             loop {
-                let changed = self.workers.worker(worker).says("changed").await?;
-                self.output.at(time(&changed), Who::Worker(worker)).says(format!("has: {}", text(&changed, "new")));
+                let changed = self.workers.worker(worker).expect_event("changed").await?;
+                self.output.at(time(&changed), Who::Worker(worker)).print(format!("has: {}", text(&changed, "new")));
                 if text(&changed, "new").ends_with("port 9091") {
                     break;
                 }
             }
         }
-        self.verdict.add("they follow etcd again when it is back", true, "all have the new port".to_owned());
+        self.verdict.add("they get updates again when etcd is back", true, "all have the new port".to_owned());
         Ok(())
     }
 
     async fn save(&mut self, port: u16) -> Result<()> {
-        self.workers.worker(SERVER).ask(json!({"do": "save_config", "name": NAME, "port": port}))?;
-        let saved = self.workers.worker(SERVER).says("saved").await?;
+        self.workers.worker(SERVER).send(json!({"do": "save_config", "name": NAME, "port": port}))?;
+        let saved = self.workers.worker(SERVER).expect_event("saved").await?;
         let line = self.output.at(time(&saved), Who::Worker(SERVER)).revision(number(&saved, "revision"));
-        line.says(format!("saves port {port}"));
+        line.print(format!("saves port {port}"));
         Ok(())
     }
 
     /// Whether a program that has just started has the configuration and an instance to call.
     async fn serves(&mut self, worker: usize, port: u16) -> Result<bool> {
         let path = self.environment.cache.path().join("files");
-        self.workers.worker(worker).ask(json!({"do": "configure", "name": NAME, "path": path}))?;
-        let configured = self.workers.worker(worker).says("configured").await?;
+        self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
+        let configured = self.workers.worker(worker).expect_event("configured").await?;
         // The change from the defaults.
-        self.workers.worker(worker).says("changed").await?;
-        self.workers.worker(worker).ask(json!({"do": "pick", "name": NAME}))?;
-        let picked = self.workers.worker(worker).says("picked").await?;
+        self.workers.worker(worker).expect_event("changed").await?;
+        self.workers.worker(worker).send(json!({"do": "pick", "name": NAME}))?;
+        let picked = self.workers.worker(worker).expect_event("picked").await?;
         let instance = format!("{} at {}", text(&picked, "id"), text(&picked, "address"));
         let is = text(&configured, "is");
-        self.output.at(time(&picked), Who::Worker(worker)).says(format!("has: {is}; calls {instance}"));
+        self.output.at(time(&picked), Who::Worker(worker)).print(format!("has: {is}; calls {instance}"));
         Ok(is.ends_with(&format!("port {port}")) && instance == INSTANCE)
     }
 
-    async fn ends(mut self) -> Result<Verdict> {
-        self.workers.leave().await?;
+    async fn finish(mut self) -> Result<Verdict> {
+        self.workers.close_all().await?;
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
         self.environment.nothing_is_left(&mut self.verdict).await?;
         Ok(self.verdict)

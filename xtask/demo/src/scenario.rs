@@ -1,4 +1,4 @@
-//! The steps that the acts of lock and election share: a worker starts, contends, waits, acquires, writes and releases.
+//! The steps that the lock part and the election part share: a worker starts, contends, waits, acquires, writes and releases.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use super::workers::{Workers, number, time};
 /// The shortest TTL that etcd grants with its default timing. It keeps the demo short.
 pub(crate) const TTL: Duration = Duration::from_secs(2);
 
-/// The state of an act.
+/// The state of a part.
 pub(crate) struct Scenario<'a> {
     pub(crate) environment: &'a Environment,
     pub(crate) workers: &'a mut Workers,
@@ -43,7 +43,7 @@ pub(crate) struct Turn {
 }
 
 impl<'a> Scenario<'a> {
-    /// Starts an act without any contender.
+    /// Starts a part without any contender.
     pub(crate) async fn open(
         environment: &'a Environment,
         workers: &'a mut Workers,
@@ -79,36 +79,36 @@ impl<'a> Scenario<'a> {
     async fn start(&mut self, worker: usize, endpoints: &[String]) -> Result<()> {
         let process = self.workers.start(&self.environment.prefix, endpoints);
         let pid = process.pid();
-        process.says("connected").await?;
+        process.expect_event("connected").await?;
         let by = if endpoints == self.environment.endpoints { "" } else { "the proxy on " };
-        let says = format!("is process {pid}, connected to {by}{}", endpoints.join(", "));
-        self.output.now(Who::Worker(worker)).says(says);
+        let message = format!("is process {pid}, connected to {by}{}", endpoints.join(", "));
+        self.output.now(Who::Worker(worker)).print(message);
         Ok(())
     }
 
     /// The first contender acquires at once.
-    pub(crate) async fn takes(&mut self, worker: usize) -> Result<PendingLine> {
+    pub(crate) async fn acquire_first(&mut self, worker: usize) -> Result<PendingLine> {
         self.contend(worker)?;
-        let won = self.workers.worker(worker).says(self.contest.agent.won).await?;
+        let won = self.workers.worker(worker).expect_event(self.contest.agent.won).await?;
         let own = self.owner().await?;
         self.arrivals.push((worker, own.revision));
-        let says = format!("{}; its key is {}", self.contest.words.has_it, self.short(&own.key));
-        Ok(self.wins(worker, &won, &says))
+        let message = format!("{}; its key is {}", self.contest.phrases.holds, self.short(&own.key));
+        Ok(self.record_turn(worker, &won, &message))
     }
 
     /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
-    pub(crate) async fn waits(&mut self, worker: usize) -> Result<()> {
+    pub(crate) async fn enqueue(&mut self, worker: usize) -> Result<()> {
         self.contend(worker)?;
-        self.workers.worker(worker).says(self.contest.agent.contends).await?;
+        self.workers.worker(worker).expect_event(self.contest.agent.contends).await?;
         let last = self.arrivals.last().map_or(0, |(last, _)| *last);
         let queue = self.until_queued(self.arrivals.len() + 1).await?;
-        let [.., before, mine] = &queue[..] else { bail!("nobody is before it") };
+        let [.., before, mine] = &queue[..] else { bail!("the waiter has no predecessor") };
         if queue.len() > self.arrivals.len() + 1 {
             bail!("another program is in the queue");
         }
         let (own, watched) = (self.short(&mine.key), self.short(&before.key));
-        let says = format!("waits as {own}; watches one key, that of {} before it: {watched}", self.name(last));
-        self.output.now(Who::Worker(worker)).revision(mine.revision).says(says);
+        let message = format!("waits as {own}; watches one key, that of {} before it: {watched}", self.name(last));
+        self.output.now(Who::Worker(worker)).revision(mine.revision).print(message);
         self.arrivals.push((worker, mine.revision));
         Ok(())
     }
@@ -119,7 +119,7 @@ impl<'a> Scenario<'a> {
         if self.contest.identified {
             command["identity"] = Value::String(self.identity(worker));
         }
-        self.workers.worker(worker).ask(command)
+        self.workers.worker(worker).send(command)
     }
 
     /// The identity that observers see.
@@ -128,27 +128,27 @@ impl<'a> Scenario<'a> {
     }
 
     /// Records an acquisition that a worker has reported.
-    pub(crate) fn wins(&mut self, worker: usize, won: &Event, says: &str) -> PendingLine {
+    pub(crate) fn record_turn(&mut self, worker: usize, won: &Event, message: &str) -> PendingLine {
         let (token, since) = (number(won, "token"), time(won));
         self.turns.push(Turn { worker, token, since });
-        self.at(since, worker).token(token).reads(says)
+        self.at(since, worker).token(token).message(message)
     }
 
     /// Asks the worker whether it still owns the lock or leads.
-    pub(crate) async fn has_it(&mut self, worker: usize) -> Result<(bool, Duration)> {
+    pub(crate) async fn holds(&mut self, worker: usize) -> Result<(bool, Duration)> {
         let Contest { agent, .. } = self.contest;
-        self.workers.worker(worker).ask(json!({"do": agent.ask}))?;
-        let answer = self.workers.worker(worker).says(agent.answer).await?;
+        self.workers.worker(worker).send(json!({"do": agent.query}))?;
+        let answer = self.workers.worker(worker).expect_event(agent.answer).await?;
         Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), time(&answer)))
     }
 
-    pub(crate) async fn writes(&mut self, worker: usize) -> Result<()> {
+    pub(crate) async fn write(&mut self, worker: usize) -> Result<()> {
         let value = format!("by {}", self.name(worker));
         let write = self.put(&value);
-        self.workers.worker(worker).ask(write)?;
-        let written = self.workers.worker(worker).says("written").await?;
-        let says = format!("writes {} = \"{value}\", guarded by {}", self.result, self.contest.words.its);
-        self.at(written.at, worker).revision(number(&written, "revision")).says(says);
+        self.workers.worker(worker).send(write)?;
+        let written = self.workers.worker(worker).expect_event("written").await?;
+        let message = format!("writes {} = \"{value}\", guarded by {}", self.result, self.contest.phrases.its);
+        self.at(written.at, worker).revision(number(&written, "revision")).print(message);
         Ok(())
     }
 
@@ -158,23 +158,23 @@ impl<'a> Scenario<'a> {
     }
 
     /// The worker releases, and the next one acquires.
-    pub(crate) async fn gives_on(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
+    pub(crate) async fn hand_over(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let released = boottime();
-        self.gives_back(worker)?.print();
-        let Contest { agent, words, .. } = self.contest;
-        let won = self.workers.worker(next).says(agent.won).await?;
+        self.release(worker)?.print();
+        let Contest { agent, phrases, .. } = self.contest;
+        let won = self.workers.worker(next).expect_event(agent.won).await?;
         let after = millis(time(&won).saturating_sub(released));
-        let told = self.wins(next, &won, &format!("{}, {after:.1} ms later", words.has_it));
-        self.workers.worker(worker).says(agent.given_back).await?;
-        Ok(told)
+        let line = self.record_turn(next, &won, &format!("{}, {after:.1} ms later", phrases.holds));
+        self.workers.worker(worker).expect_event(agent.released).await?;
+        Ok(line)
     }
 
-    /// Tells the worker to release.
-    pub(crate) fn gives_back(&mut self, worker: usize) -> Result<PendingLine> {
-        let Contest { agent, words, .. } = self.contest;
-        let told = self.output.now(Who::Worker(worker)).reads(words.gives_it_back);
-        self.workers.worker(worker).ask(json!({"do": agent.give_back}))?;
-        Ok(told)
+    /// Asks the worker to release.
+    pub(crate) fn release(&mut self, worker: usize) -> Result<PendingLine> {
+        let Contest { agent, phrases, .. } = self.contest;
+        let line = self.output.now(Who::Worker(worker)).message(phrases.releases);
+        self.workers.worker(worker).send(json!({"do": agent.release}))?;
+        Ok(line)
     }
 
     /// The key of the current owner.
@@ -202,9 +202,9 @@ impl<'a> Scenario<'a> {
         format!("…{}", key.strip_prefix(&self.key).unwrap_or(key))
     }
 
-    /// Ends the act: closes all workers and adds the promises about the whole act to the verdict. Returns the workers'
+    /// Finishes the part: closes all workers and adds the promises about the whole part to the verdict. Returns the workers'
     /// remaining events.
-    pub(crate) async fn ends(&mut self) -> Result<Vec<Vec<Event>>> {
+    pub(crate) async fn finish(&mut self) -> Result<Vec<Vec<Event>>> {
         self.turns.sort_by_key(|turn| turn.since);
         let turns: Vec<_> = self.turns.iter().map(|Turn { worker, token, .. }| (*worker, *token)).collect();
         let names: Vec<_> = turns.iter().map(|(worker, _)| self.name(*worker)).collect();
@@ -215,9 +215,9 @@ impl<'a> Scenario<'a> {
         let tokens: Vec<_> = turns.iter().map(|(_, token)| token.to_string()).collect();
         self.verdict.add(promises.tokens, rising, tokens.join(" < "));
 
-        let last_words = self.workers.leave().await?;
+        let remaining_events = self.workers.close_all().await?;
         self.environment.delete(&self.result).await?;
         self.environment.nothing_is_left(&mut self.verdict).await?;
-        Ok(last_words)
+        Ok(remaining_events)
     }
 }

@@ -1,4 +1,4 @@
-//! The third act, services: four programs register and one watches. One instance is killed, one deregisters, etcd
+//! The third part, services: four programs register and one watches. One instance is killed, one deregisters, etcd
 //! restarts, and one instance changes its address. At the end the watcher's list must equal the result of `discover`.
 
 use std::collections::BTreeMap;
@@ -30,19 +30,19 @@ const TTL: Duration = Duration::from_secs(15);
 /// a proposal; the rest is a margin for busy machines.
 const EXPIRY: Duration = Duration::from_secs(2);
 
-/// Runs the act. Fails if it could not finish.
-pub(crate) async fn play(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
+/// Runs this part of the demo. Fails if it could not finish.
+pub(crate) async fn run(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let service =
         format!("{}/services/{SERVICE}, one key for each instance, under a lease of its own", environment.prefix);
     let (instances, watcher) = (names[..WATCHER].join(", "), names[WATCHER].clone());
     let facts = [("service", service.as_str()), ("instances", &instances), ("watcher", &watcher)];
     output.title("Part 3: services", &facts);
-    let mut act = Services { environment, workers, output, picture: BTreeMap::new(), verdict: Verdict::default() };
-    act.all_register().await?;
-    act.instances_go().await?;
-    act.etcd_is_interrupted().await?;
-    act.ends().await
+    let mut part = Services { environment, workers, output, instances: BTreeMap::new(), verdict: Verdict::default() };
+    part.all_register().await?;
+    part.instances_leave().await?;
+    part.etcd_is_interrupted().await?;
+    part.finish().await
 }
 
 struct Services<'a> {
@@ -50,7 +50,7 @@ struct Services<'a> {
     workers: &'a mut Workers,
     output: &'a Output,
     /// The instances that the watcher knows: their addresses by id.
-    picture: BTreeMap<String, String>,
+    instances: BTreeMap<String, String>,
     verdict: Verdict,
 }
 
@@ -61,38 +61,38 @@ impl Services<'_> {
         // be broken.
         let endpoints = [self.environment.proxy.endpoint()];
         for _ in 0..=WATCHER {
-            self.workers.start(&self.environment.prefix, &endpoints).says("connected").await?;
+            self.workers.start(&self.environment.prefix, &endpoints).expect_event("connected").await?;
         }
-        self.workers.worker(WATCHER).ask(json!({"do": "watch_service", "name": SERVICE}))?;
+        self.workers.worker(WATCHER).send(json!({"do": "watch_service", "name": SERVICE}))?;
         for worker in KILLED..WATCHER {
             let ttl = if worker == KILLED { SHORT_TTL } else { TTL };
             let (id, address) = (self.id(worker), format!("10.0.0.{}:8080", worker + 1));
             let register = json!({
                 "do": "register", "name": SERVICE, "id": id, "address": address, "ttl_ms": ttl.as_millis() as u64,
             });
-            self.workers.worker(worker).ask(register)?;
-            let registered = self.workers.worker(worker).says("registered").await?;
-            let says = format!("registers {id} at {address}, with a TTL of {} s", ttl.as_secs());
-            self.output.at(time(&registered), Who::Worker(worker)).says(says);
+            self.workers.worker(worker).send(register)?;
+            let registered = self.workers.worker(worker).expect_event("registered").await?;
+            let message = format!("registers {id} at {address}, with a TTL of {} s", ttl.as_secs());
+            self.output.at(time(&registered), Who::Worker(worker)).print(message);
             self.watcher_sees("added", worker).await?;
         }
         Ok(())
     }
 
-    async fn instances_go(&mut self) -> Result<()> {
+    async fn instances_leave(&mut self) -> Result<()> {
         self.output.heading("2. One is killed, one deregisters");
         let killed = boottime();
         self.workers.worker(KILLED).kill();
-        self.output.at(killed, Who::Worker(KILLED)).says("killed by SIGKILL");
+        self.output.at(killed, Who::Worker(KILLED)).print("killed by SIGKILL");
         let took = self.watcher_sees("removed", KILLED).await?.saturating_sub(killed);
         let seen = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
         self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY, seen);
 
         let asked = boottime();
-        self.workers.worker(DEREGISTERS).ask(json!({"do": "deregister"}))?;
-        self.output.at(asked, Who::Worker(DEREGISTERS)).says("deregisters");
+        self.workers.worker(DEREGISTERS).send(json!({"do": "deregister"}))?;
+        self.output.at(asked, Who::Worker(DEREGISTERS)).print("deregisters");
         let took = self.watcher_sees("removed", DEREGISTERS).await?.saturating_sub(asked);
-        self.workers.worker(DEREGISTERS).says("deregistered").await?;
+        self.workers.worker(DEREGISTERS).expect_event("deregistered").await?;
         self.verdict.add(
             "a deregistered instance is gone at once",
             took < EXPIRY,
@@ -103,12 +103,12 @@ impl Services<'_> {
 
     async fn etcd_is_interrupted(&mut self) -> Result<()> {
         self.output.heading("3. etcd is interrupted, and an instance changes its address");
-        let (who, says) = self.environment.interrupt().await?;
-        self.output.now(who).says(says);
+        let (who, message) = self.environment.interrupt().await?;
+        self.output.now(who).print(message);
         let id = self.id(MOVES);
-        self.workers.worker(MOVES).ask(json!({"do": "update", "address": "10.0.1.3:8080"}))?;
-        let updated = self.workers.worker(MOVES).says("updated").await?;
-        self.output.at(time(&updated), Who::Worker(MOVES)).says(format!("changes {id} to 10.0.1.3:8080"));
+        self.workers.worker(MOVES).send(json!({"do": "update", "address": "10.0.1.3:8080"}))?;
+        let updated = self.workers.worker(MOVES).expect_event("updated").await?;
+        self.output.at(time(&updated), Who::Worker(MOVES)).print(format!("changes {id} to 10.0.1.3:8080"));
         // The next event must be this change. So nothing was removed in the meantime, and no event was repeated.
         self.watcher_sees("modified", MOVES).await?;
         self.verdict.add(
@@ -121,15 +121,15 @@ impl Services<'_> {
 
     /// Checks that the watcher's next event is this one, and returns the time at which the watcher received it.
     async fn watcher_sees(&mut self, kind: &str, worker: usize) -> Result<Duration> {
-        let event = self.workers.worker(WATCHER).says("service").await?;
+        let event = self.workers.worker(WATCHER).expect_event("service").await?;
         let (seen, id) = (text(&event, "type").to_owned(), text(&event, "id").to_owned());
         let address = text(&event, "address").to_owned();
         let line = self.output.at(time(&event), Who::Worker(WATCHER)).revision(number(&event, "revision"));
-        line.says(format!("sees: {seen} {id} at {address}"));
+        line.print(format!("sees: {seen} {id} at {address}"));
         if seen == "removed" {
-            self.picture.remove(&id);
+            self.instances.remove(&id);
         } else {
-            self.picture.insert(id.clone(), address);
+            self.instances.insert(id.clone(), address);
         }
         let expected = self.id(worker);
         if (seen.as_str(), &id) != (kind, &expected) {
@@ -138,14 +138,14 @@ impl Services<'_> {
         Ok(time(&event))
     }
 
-    async fn ends(mut self) -> Result<Verdict> {
-        self.workers.worker(STAYS).ask(json!({"do": "discover", "name": SERVICE}))?;
-        let found: Event = self.workers.worker(STAYS).says("instances").await?;
-        let picture: Vec<_> = self.picture.iter().map(|(id, address)| format!("{id}={address}")).collect();
-        let (picture, found) = (picture.join(" "), text(&found, "instances").to_owned());
-        let seen = if picture == found { found.clone() } else { format!("{picture}; discover found {found}") };
-        self.verdict.add("the watcher has the same list as discover", picture == found, seen);
-        self.workers.leave().await?;
+    async fn finish(mut self) -> Result<Verdict> {
+        self.workers.worker(STAYS).send(json!({"do": "discover", "name": SERVICE}))?;
+        let found: Event = self.workers.worker(STAYS).expect_event("instances").await?;
+        let known: Vec<_> = self.instances.iter().map(|(id, address)| format!("{id}={address}")).collect();
+        let (known, found) = (known.join(" "), text(&found, "instances").to_owned());
+        let seen = if known == found { found.clone() } else { format!("{known}; discover found {found}") };
+        self.verdict.add("the watcher has the same list as discover", known == found, seen);
+        self.workers.close_all().await?;
         self.environment.nothing_is_left(&mut self.verdict).await?;
         Ok(self.verdict)
     }

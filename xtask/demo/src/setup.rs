@@ -15,7 +15,7 @@ pub(crate) fn run() -> Result<()> {
     println!("{}", Etcd::locate()?);
     let programs = build::programs()?;
     let languages: Vec<_> = programs.here.iter().map(|program| program.language.name()).collect();
-    println!("surfaces: {}", languages.join(", "));
+    println!("languages: {}", languages.join(", "));
     if !programs.missing.is_empty() {
         println!("missing: {}", programs.missing());
     }

@@ -1,4 +1,4 @@
-//! The end of the demo: what an operator sees of an instance and a lock with `gocore-etcd`.
+//! The last step of the demo: what an operator sees of an instance and a lock with `gocore-etcd`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::output::Output;
 
 const TTL: Duration = Duration::from_secs(15);
 
-pub(crate) async fn play(environment: &Environment, program: &Path, output: &Output) -> Result<()> {
+pub(crate) async fn run(environment: &Environment, program: &Path, output: &Output) -> Result<()> {
     let config = ClientConfig::new(environment.endpoints.clone()).prefix(&environment.prefix);
     let client = Client::connect(config).await?;
     let instance = Descriptor::new("shop", "shop-1", "10.0.0.1:8080");
@@ -24,7 +24,7 @@ pub(crate) async fn play(environment: &Environment, program: &Path, output: &Out
         command.arg(arguments).env("ETCDCTL_ENDPOINTS", environment.endpoints.join(","));
         let status = command.env("GOCORE_ETCD_PREFIX", &environment.prefix).kill_on_drop(true).status().await;
         let status = status.with_context(|| program.display().to_string())?;
-        // 1 is what `check` says of the user's own etcd.
+        // `check` exits with 1 if it finds a problem with the user's own etcd.
         if !matches!(status.code(), Some(0 | 1)) {
             bail!("`gocore-etcd {arguments}`: {status}");
         }

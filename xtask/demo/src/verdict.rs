@@ -1,10 +1,10 @@
-//! Collects the promises of an act and whether they held.
+//! Collects the promises of a part and whether they held.
 
 use anyhow::{Result, anyhow};
 
 use super::output::Output;
 
-/// The results of an act, in order.
+/// The results of a part, in order.
 #[derive(Default)]
 pub(crate) struct Verdict {
     findings: Vec<Finding>,

@@ -11,21 +11,21 @@ use gocore_etcd_tests::process::Event;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-/// How long an answer may take on a busy machine. Longer than any request timeout of the library.
+/// How long a response may take on a busy machine. Longer than any request timeout of the library.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a worker may take to close before it is killed.
-const FAREWELL: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The number of workers in each act, which is the number of languages.
-const PARTS: usize = Language::ALL.len();
+/// The number of workers in each part of the demo, which is the number of languages.
+const WORKERS: usize = Language::ALL.len();
 
 /// The available programs and the running processes.
 pub(crate) struct Workers {
-    parts: Vec<Part>,
+    roles: Vec<Role>,
     workers: Vec<Worker>,
 }
 
-struct Part {
+struct Role {
     name: String,
     program: Program,
 }
@@ -34,29 +34,29 @@ impl Workers {
     /// Assigns a program to each worker, one per language. If languages are missing, the first program is used several
     /// times.
     pub(crate) fn of(mut programs: Vec<Program>) -> Workers {
-        while programs.len() < PARTS {
+        while programs.len() < WORKERS {
             programs.push(programs[0].clone());
         }
-        let mut parts = Vec::<Part>::new();
+        let mut roles = Vec::<Role>::new();
         for program in programs {
             let language = program.language;
-            let name = match parts.iter().filter(|part| part.program.language == language).count() {
+            let name = match roles.iter().filter(|role| role.program.language == language).count() {
                 0 => language.name().to_owned(),
-                played => format!("{} {}", language.name(), played + 1),
+                earlier => format!("{} {}", language.name(), earlier + 1),
             };
-            parts.push(Part { name, program });
+            roles.push(Role { name, program });
         }
-        Workers { parts, workers: Vec::new() }
+        Workers { roles, workers: Vec::new() }
     }
 
     /// The names of the workers, in order.
     pub(crate) fn names(&self) -> Vec<String> {
-        self.parts.iter().map(|part| part.name.clone()).collect()
+        self.roles.iter().map(|role| role.name.clone()).collect()
     }
 
     /// Starts the next worker.
     pub(crate) fn start(&mut self, prefix: &str, endpoints: &[String]) -> &mut Worker {
-        let Part { name, program } = &self.parts[self.workers.len()];
+        let Role { name, program } = &self.roles[self.workers.len()];
         let agent = program.start(prefix, endpoints);
         self.workers.push(Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() });
         self.worker(self.workers.len() - 1)
@@ -69,46 +69,46 @@ impl Workers {
     }
 
     /// Kills a worker and starts it again.
-    pub(crate) fn start_again(&mut self, place: usize, prefix: &str, endpoints: &[String], cache: &Path) {
-        self.workers[place].kill();
-        self.workers[place] = self.worker_with_cache(place, prefix, endpoints, cache);
+    pub(crate) fn start_again(&mut self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) {
+        self.workers[index].kill();
+        self.workers[index] = self.worker_with_cache(index, prefix, endpoints, cache);
     }
 
-    fn worker_with_cache(&self, place: usize, prefix: &str, endpoints: &[String], cache: &Path) -> Worker {
-        let Part { name, program } = &self.parts[place];
+    fn worker_with_cache(&self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) -> Worker {
+        let Role { name, program } = &self.roles[index];
         let agent = program.start_with_cache(prefix, endpoints, cache);
         Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() }
     }
 
     /// The worker with this number, from 0.
-    pub(crate) fn worker(&mut self, place: usize) -> &mut Worker {
-        &mut self.workers[place]
+    pub(crate) fn worker(&mut self, index: usize) -> &mut Worker {
+        &mut self.workers[index]
     }
 
     /// Asks all workers to close, which releases everything they hold.
-    pub(crate) fn ask_to_close(&mut self) {
+    pub(crate) fn send_close(&mut self) {
         for worker in &mut self.workers {
             // This fails for a worker that was killed.
-            let _ = worker.ask(json!({"do": "close"}));
+            let _ = worker.send(json!({"do": "close"}));
         }
     }
 
     /// Closes all workers, which releases everything they hold. Returns their remaining events. New workers can be
     /// started afterwards.
-    pub(crate) async fn leave(&mut self) -> Result<Vec<Vec<Event>>> {
-        self.ask_to_close();
-        let mut last_words = Vec::new();
-        // Keep them until all have ended, so that an interruption can still end the rest.
+    pub(crate) async fn close_all(&mut self) -> Result<Vec<Vec<Event>>> {
+        self.send_close();
+        let mut remaining_events = Vec::new();
+        // Keep them until all have exited, so that an interruption can still stop the rest.
         for worker in &mut self.workers {
-            last_words.push(worker.leaves().await?);
+            remaining_events.push(worker.wait_closed().await?);
         }
         self.workers.clear();
-        Ok(last_words)
+        Ok(remaining_events)
     }
 
-    /// Waits until all workers have ended. Kills those that take too long.
-    pub(crate) async fn ended(mut self) {
-        let end = Instant::now() + FAREWELL;
+    /// Waits until all workers have exited. Kills those that take too long.
+    pub(crate) async fn wait_exited(mut self) {
+        let end = Instant::now() + CLOSE_TIMEOUT;
         for worker in &mut self.workers {
             while let Ok(Some(_)) = timeout_at(end, worker.agent.next()).await {}
         }
@@ -136,12 +136,12 @@ impl Worker {
     }
 
     /// Sends a command.
-    pub(crate) fn ask(&mut self, command: Value) -> Result<()> {
-        self.agent.send(&command).with_context(|| format!("{} does not listen", self.name))
+    pub(crate) fn send(&mut self, command: Value) -> Result<()> {
+        self.agent.send(&command).with_context(|| format!("{} does not accept commands", self.name))
     }
 
     /// Waits for the event `name`. Returns an error if the worker reports a failure instead.
-    pub(crate) async fn says(&mut self, name: &str) -> Result<Event> {
+    pub(crate) async fn expect_event(&mut self, name: &str) -> Result<Event> {
         let event = self.first(&[name, "failed"]).await?;
         if event.name() != name {
             let (what, why) = (text(&event, "do"), text(&event, "message"));
@@ -155,32 +155,32 @@ impl Worker {
         self.first(&["written", "failed"]).await
     }
 
-    /// Waits until the worker has closed and ended. Returns its remaining events.
-    async fn leaves(&mut self) -> Result<Vec<Event>> {
+    /// Waits until the worker has closed and exited. Returns its remaining events.
+    async fn wait_closed(&mut self) -> Result<Vec<Event>> {
         if !self.killed {
-            self.says("closed").await?;
+            self.expect_event("closed").await?;
         }
         let end = Instant::now() + TIMEOUT;
         loop {
             match timeout_at(end, self.agent.next()).await {
                 Ok(Some(event)) => self.waiting.push_back(event),
                 Ok(None) => return Ok(self.waiting.drain(..).collect()),
-                Err(_) => bail!("{} has closed and does not end within {TIMEOUT:?}", self.name),
+                Err(_) => bail!("{} has closed but does not exit within {TIMEOUT:?}", self.name),
             }
         }
     }
 
     async fn first(&mut self, names: &[&str]) -> Result<Event> {
         if let Some(at) = self.waiting.iter().position(|event| names.contains(&event.name())) {
-            return Ok(self.waiting.remove(at).expect("it was just seen there"));
+            return Ok(self.waiting.remove(at).expect("the position is valid"));
         }
         let (end, name) = (Instant::now() + TIMEOUT, &self.name);
         loop {
             match timeout_at(end, self.agent.next()).await {
                 Ok(Some(event)) if names.contains(&event.name()) => return Ok(event),
                 Ok(Some(event)) => self.waiting.push_back(event),
-                Ok(None) => bail!("{name} ended without `{}`", names[0]),
-                Err(_) => bail!("{name} did not say `{}` within {TIMEOUT:?}", names[0]),
+                Ok(None) => bail!("{name} exited without `{}`", names[0]),
+                Err(_) => bail!("{name} did not report `{}` within {TIMEOUT:?}", names[0]),
             }
         }
     }
@@ -191,12 +191,12 @@ pub(crate) fn time(event: &Event) -> Duration {
     event.body["at_ns"].as_u64().map_or(event.at, Duration::from_nanos)
 }
 
-/// The value of a text field.
+/// The value of a string field.
 pub(crate) fn text<'a>(event: &'a Event, field: &str) -> &'a str {
     event.body[field].as_str().unwrap_or_default()
 }
 
-/// The value of a number field.
+/// The value of an integer field.
 pub(crate) fn number(event: &Event, field: &str) -> i64 {
     event.body[field].as_i64().unwrap_or_default()
 }

@@ -11,10 +11,10 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Agent, Server, eventually};
 use tokio::time::timeout;
 
-/// A whole story on a busy machine; what it runs may have to be built first.
+/// For a complete run on a busy machine, which may have to build the agents first.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A moment that does not come.
+/// For `until_exited`: do not interrupt the demo.
 const NEVER: (&str, usize) = ("", 0);
 
 fn demo(args: &[&str]) -> Command {
@@ -23,17 +23,17 @@ fn demo(args: &[&str]) -> Command {
     demo
 }
 
-/// What went to stdout and to stderr.
-fn told(output: &Output) -> (String, String) {
+/// The stdout and stderr of a process.
+fn streams(output: &Output) -> (String, String) {
     let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr))
 }
 
-/// Prints the demo's lines until it ends, and passes them to `see`. Interrupts it after the line that is the `times`-th with
+/// Prints the demo's lines until it exits, and passes them to `see`. Interrupts it after the line that is the `times`-th with
 /// these words.
-async fn until_ended(demo: &mut Agent, (words, times): (&str, usize), mut see: impl AsyncFnMut(&str)) {
+async fn until_exited(demo: &mut Agent, (words, times): (&str, usize), mut see: impl AsyncFnMut(&str)) {
     let mut seen = 0;
-    while let Some(line) = timeout(TIMEOUT, demo.next()).await.expect("it goes on and ends") {
+    while let Some(line) = timeout(TIMEOUT, demo.next()).await.expect("the demo prints or exits in time") {
         let line = line.body.as_str().unwrap_or_default();
         println!("{line}");
         see(line).await;
@@ -47,29 +47,29 @@ async fn until_ended(demo: &mut Agent, (words, times): (&str, usize), mut see: i
 }
 
 #[test]
-fn the_demo_plays_all_acts_and_every_promise_holds() {
+fn the_demo_runs_all_parts_and_every_promise_holds() {
     let output = demo(&[]).output().expect("the demo runs");
-    let (story, errors) = told(&output);
-    assert!(output.status.success(), "{story}\n{errors}");
-    assert!(story.contains("Every promise held; nothing is left behind."), "{story}\n{errors}");
-    let all = story.contains("Rust, then C, then C++, then Python, then asyncio");
-    assert!(all || story.contains("\n  missing"), "{story}\n{errors}");
-    // Each leader, what one proclaimed, and nobody at the beginning and at the end.
-    let observations: Vec<_> = story.lines().filter_map(|line| line.split_once(" observes: ")).collect();
+    let (stdout, stderr) = streams(&output);
+    assert!(output.status.success(), "{stdout}\n{stderr}");
+    assert!(stdout.contains("Every promise held; nothing is left behind."), "{stdout}\n{stderr}");
+    let all = stdout.contains("Rust, then C, then C++, then Python, then asyncio");
+    assert!(all || stdout.contains("\n  missing"), "{stdout}\n{stderr}");
+    // No leader, four leaders, the proclaimed identity, and no leader again.
+    let observations: Vec<_> = stdout.lines().filter_map(|line| line.split_once(" observes: ")).collect();
     let leaders = observations.iter().map(|(_, observed)| *observed != "no leader");
-    assert_eq!(leaders.collect::<Vec<_>>(), [false, true, true, true, true, true, false], "{story}");
-    assert_eq!(story.matches("\n  yes ").count(), 6 + 8 + 5 + 3 + 3, "{story}");
+    assert_eq!(leaders.collect::<Vec<_>>(), [false, true, true, true, true, true, false], "{stdout}");
+    assert_eq!(stdout.matches("\n  yes ").count(), 6 + 8 + 5 + 3 + 3, "{stdout}");
 }
 
 #[test]
-fn a_cluster_that_is_not_there_is_said_and_not_waited_for() {
+fn an_unreachable_cluster_is_reported_without_waiting() {
     let output = demo(&["--endpoints", "127.0.0.1:1"]).output().expect("the demo runs");
     assert!(!output.status.success());
-    assert!(told(&output).1.contains("127.0.0.1:1"), "{output:?}");
+    assert!(streams(&output).1.contains("127.0.0.1:1"), "{output:?}");
 }
 
-/// Each time, somebody leaves a key where the demo has its locks. So a promise does not hold in any act, which a complete run
-/// says. Others are interrupted when all are in the queue, and when the second act's leader is cut off.
+/// In each run, the test writes a stray key below the demo's prefix. A complete run reports a broken promise in every
+/// part. The other runs are interrupted when all workers are queued, and when the leader of part 2 is cut off.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     if is_omitted("how the demo ends on a cluster of the user") {
@@ -77,7 +77,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     }
     let server = Server::plain().await;
     let args = ["--endpoints".to_owned(), server.address().to_string()];
-    for moment in [(" waits as ", 4), (" drops every packet ", 2), NEVER] {
+    for trigger in [(" waits as ", 4), (" drops every packet ", 2), NEVER] {
         let mut demo = Agent::spawn_command(demo(&args.each_ref().map(String::as_str)));
         let (mut workers, mut broken) = (Vec::new(), 0);
         let see = async |line: &str| {
@@ -94,9 +94,9 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
             }
             assert!(!line.contains("Every promise held"), "{line}");
         };
-        until_ended(&mut demo, moment, see).await;
+        until_exited(&mut demo, trigger, see).await;
         assert!(!demo.wait(TIMEOUT).await.success());
-        assert!(!workers.is_empty() && (moment != NEVER || broken == 5), "{broken} acts have found the key");
+        assert!(!workers.is_empty() && (trigger != NEVER || broken == 5), "{broken} parts have found the key");
         let soon = Duration::from_secs(10);
         eventually(soon, "no worker is left", async || workers.iter().all(|it| !it.exists()).then_some(())).await;
         let etcd = server.client().await;
@@ -107,28 +107,28 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     }
 }
 
-/// Interrupted while its etcd starts, and when the second act's leader is cut off. Without Python, the others play.
+/// Interrupted while its etcd starts, and when the leader of part 2 is cut off. It runs without Python.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
     if is_omitted("the demo on a private etcd, interrupted") {
         return;
     }
-    for moment in [NEVER, (" drops every packet ", 2)] {
+    for trigger in [NEVER, (" drops every packet ", 2)] {
         let dir = tempfile::tempdir().expect("a directory");
         let mut command = demo(&[]);
         command.env("TMPDIR", dir.path()).env("GOCORE_ETCD_PYTHON", "/no/python").env_remove("CI");
         let mut demo = Agent::spawn_command(command);
         let started = async || Some(etcd_below(dir.path())).filter(|found| !found.is_empty());
         let etcd = eventually(TIMEOUT, "its etcd is started", started).await;
-        if moment == NEVER {
+        if trigger == NEVER {
             interrupt(&demo);
         }
         let mut is_named = false;
         let names = |line: &str| line.starts_with("  missing ") && line.contains("Python (there is no /no/python");
-        until_ended(&mut demo, moment, async |line| is_named |= names(line)).await;
-        assert!(is_named || moment == NEVER, "Python is missing");
-        assert_eq!(demo.wait(TIMEOUT).await.code(), Some(1), "it ended by itself, and said that it was interrupted");
-        // At once, not in time: it says that nothing is left.
+        until_exited(&mut demo, trigger, async |line| is_named |= names(line)).await;
+        assert!(is_named || trigger == NEVER, "Python is missing");
+        assert_eq!(demo.wait(TIMEOUT).await.code(), Some(1), "it handles the signal and exits");
+        // Checked without waiting, because the demo has reported that nothing is left.
         assert!(etcd.iter().all(|process| !process.exists()), "{etcd:?}");
         let left: Vec<_> = fs::read_dir(dir.path()).expect("a directory").flatten().map(|entry| entry.path()).collect();
         assert!(left.is_empty(), "{left:?}");
@@ -137,11 +137,11 @@ async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
 
 /// In CI, nothing may be missing.
 #[test]
-fn who_is_missing_from_the_cast_is_an_error_in_ci() {
+fn a_missing_language_is_an_error_in_ci() {
     let mut without = demo(&[]);
     let output = without.env("GOCORE_ETCD_PYTHON", "/no/python").env("CI", "true").output().expect("the demo runs");
     assert!(!output.status.success());
-    assert!(told(&output).1.contains("these are missing: Python (there is no /no/python"), "{output:?}");
+    assert!(streams(&output).1.contains("these are missing: Python (there is no /no/python"), "{output:?}");
 }
 
 /// The processes of an etcd with its data below `dir`.
@@ -155,7 +155,7 @@ fn etcd_below(dir: &Path) -> Vec<PathBuf> {
     processes.filter(is_it).collect()
 }
 
-/// Ctrl-C goes to all in the terminal, Go too: it is no failure of Go's that another way to an etcd would follow.
+/// Ctrl-C also reaches Go. That must not count as a failed build, after which the demo would download an etcd.
 #[tokio::test]
 async fn ctrl_c_while_an_etcd_is_built_ends_the_demo() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -168,12 +168,12 @@ async fn ctrl_c_while_an_etcd_is_built_ends_the_demo() {
         fs::set_permissions(dir.path().join(name), fs::Permissions::from_mode(0o755)).expect("set");
     }
     let mut command = demo(&[]);
-    // Where no etcd is kept, and none is on PATH.
+    // No etcd is in the target directory or on PATH.
     command.env_remove("ETCD_BIN").env_remove("GOCORE_ETCD_PYTHON").env("CARGO_TARGET_DIR", dir.path().join("target"));
     command.env("PATH", format!("{}:/usr/bin:/bin", dir.path().display()));
     let mut demo = Agent::spawn_command(command);
     eventually(TIMEOUT, "Go builds", async || builds.exists().then_some(())).await;
-    // It is the first of its process group, as it would be in a terminal.
+    // It leads its process group, as it would be in a terminal.
     // SAFETY: plain system call; the group is our child's, which is not yet waited for.
     let sent = unsafe { libc::killpg(demo.pid().try_into().expect("a pid"), libc::SIGINT) };
     assert_eq!(sent, 0);

@@ -85,7 +85,7 @@ impl Item {
         format!("\n{}\n{code}\n", comment(&self.comment))
     }
 
-    /// For a struct that begins with its size: a macro that initializes every field. This is the only form of
+    /// For a struct whose first field is its size: a macro that initializes every field. This is the only form of
     /// initializer that compiles without warnings in C99 to C23 and in C++11 to C++20.
     pub(crate) fn init_macro(&self) -> String {
         if self.kind != Kind::Type || !self.code.contains("size_t struct_size;") {
@@ -129,7 +129,7 @@ fn inner_comments(code: &str) -> String {
     lines.join("\n")
 }
 
-/// Formats a text as a block comment.
+/// Formats a string as a block comment.
 pub(crate) fn comment(text: &str) -> String {
     let mut lines =
         text.trim_end().lines().map(|line| format!(" * {}", line.replace("*/", "* /")).trim_end().to_owned());

@@ -19,7 +19,7 @@ mod deb_and_rpm;
 /// The version of everything in the release.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The names of the checksums' file.
+/// The name of the checksum file.
 pub const SUMS: &str = "SHA256SUMS";
 
 /// Builds the packages for these platforms with one of cargo's profiles, and the sources. Puts them into the directory
@@ -43,13 +43,13 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
             step("the wheel");
             python::portable_wheel(platform, profile, staged)?;
         }
-        eprintln!("gocore_etcd: packing the sources ...");
+        eprintln!("gocore_etcd: packing the sdist and the crate ...");
         python::sdist(staged)?;
         rust(staged)
     })
 }
 
-/// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums name nothing
+/// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums list no file
 /// of an earlier build, and a build that fails changes nothing.
 fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
     let named = || out.display().to_string();
@@ -65,12 +65,12 @@ fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result
     sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().with_context(named)
 }
 
-/// The name of the C library's archive without its ending. The archive contains one directory of this name.
+/// The name of the C library's archive without its suffix. The archive contains one directory of this name.
 pub fn name(platform: Platform) -> String {
     format!("gocore_etcd-{VERSION}-linux-{}", platform.name())
 }
 
-/// The C library and the command line program in a directory that may lie anywhere, and that CMake's FetchContent can use.
+/// The C library and the command line program in a relocatable directory, which CMake's FetchContent can use.
 fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<()> {
     let staged = tempfile::tempdir_in(out).with_context(|| out.display().to_string())?;
     let name = name(platform);

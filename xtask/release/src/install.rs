@@ -31,7 +31,7 @@ fn shared_names() -> [String; 3] {
         true => [format!(".{VERSION}.dylib"), ".0.dylib".to_owned(), ".dylib".to_owned()],
         false => [format!(".so.{VERSION}"), ".so.0".to_owned(), ".so".to_owned()],
     }
-    .map(|ending| format!("libgocore_etcd{ending}"))
+    .map(|suffix| format!("libgocore_etcd{suffix}"))
 }
 
 /// Installs the shared library with its three names, the static library, the headers, `gocore_etcd.pc`, the CMake
@@ -42,9 +42,9 @@ fn shared_names() -> [String; 3] {
 /// has loaded.
 ///
 /// # Errors
-/// A message for the user.
+/// If a step fails; the error names it.
 pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
-    let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), placed: Vec::new() };
+    let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
     let [file, loaded, linked] = shared_names();
     target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
     target.link(&file, &format!("{lib}/{loaded}"))?;
@@ -56,12 +56,12 @@ pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> 
         target.file(&workspace.join("include").join(&header), &format!("include/{header}"), 0o644)?;
     }
     for suppressions in ["gocore_etcd.supp", "gocore_etcd.tsan.supp"] {
-        target.filled(&workspace, suppressions, "gocore_etcd", "")?;
+        target.template(&workspace, suppressions, "gocore_etcd", "")?;
     }
     let flags = STATIC_LIBS.map(|name| format!("-l{name}")).join(" ");
-    target.filled(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
+    target.template(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
     for part in ["gocore_etcd-config.cmake", "gocore_etcd-config-version.cmake"] {
-        target.filled(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
+        target.template(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
     }
     let documents = "share/doc/gocore_etcd";
     target.licences("gocore-etcd-ffi", &library.target, documents)?;
@@ -69,7 +69,7 @@ pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> 
         let name = example.file_name().unwrap_or_default().to_string_lossy();
         target.file(&example, &format!("{documents}/examples/{name}"), 0o644)?;
     }
-    Ok(target.placed)
+    Ok(target.installed)
 }
 
 /// The complete programs in C and C++.
@@ -103,7 +103,7 @@ struct Target {
     to: PathBuf,
     /// The directory for libraries, relative to `to`.
     lib: String,
-    placed: Vec<PathBuf>,
+    installed: Vec<PathBuf>,
 }
 
 impl Target {
@@ -120,8 +120,8 @@ impl Target {
     }
 
     /// Installs a file of `ffi/install` in a directory below that of the libraries, with the version, the libraries and
-    /// the way to the prefix filled in.
-    fn filled(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
+    /// the relative path to the prefix template in.
+    fn template(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
         let from = workspace.join("ffi/install").join(name);
         let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
         let up = vec![".."; Path::new(&self.lib).components().count()].join("/");
@@ -148,14 +148,14 @@ impl Target {
     fn place(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
         let at = self.to.join(name);
         let new = at.with_file_name(format!(".{}.new", at.file_name().unwrap_or_default().to_string_lossy()));
-        let placed = || {
+        let installed = || {
             fs::create_dir_all(at.parent().unwrap_or(&self.to))?;
             drop(fs::remove_file(&new));
             make(&new)?;
             fs::rename(&new, &at)
         };
-        placed().with_context(|| at.display().to_string())?;
-        self.placed.push(at);
+        installed().with_context(|| at.display().to_string())?;
+        self.installed.push(at);
         Ok(())
     }
 }

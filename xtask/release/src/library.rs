@@ -23,12 +23,12 @@ pub struct Library {
 }
 
 impl Library {
-    /// The library as users get it: without debug symbols, and with an archive in which only the functions of the header
+    /// The library as it is released: without debug symbols, and with an archive in which only the functions of the header
     /// are global.
     ///
     /// # Errors
     /// The output of the tool that failed.
-    pub fn for_users(&self, tools: &Binutils) -> Result<Self> {
+    pub fn stripped(&self, tools: &Binutils) -> Result<Self> {
         if cfg!(target_os = "macos") {
             // Its tools have other options.
             return Ok(self.clone());
@@ -39,9 +39,9 @@ impl Library {
     }
 }
 
-const WHAT: [&str; 4] = ["--locked", "--package", "gocore-etcd-ffi", "--lib"];
+const PACKAGE_ARGS: [&str; 4] = ["--locked", "--package", "gocore-etcd-ffi", "--lib"];
 /// Without the rlib, which only the tests need, cargo can optimize across all crates.
-const KINDS: [&str; 2] = ["--crate-type", "cdylib,staticlib"];
+const CRATE_TYPES: [&str; 2] = ["--crate-type", "cdylib,staticlib"];
 const SHARED: &str = if cfg!(target_os = "macos") { "libgocore_etcd.dylib" } else { "libgocore_etcd.so" };
 const NAMES: [&str; 2] = [SHARED, "libgocore_etcd.a"];
 
@@ -53,8 +53,8 @@ pub fn build(profile: &str) -> Result<Library> {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     match profile {
         // The tests have built it, together with the rlib.
-        "dev" => cargo.arg("build").args(WHAT),
-        _ => cargo.arg("rustc").args(WHAT).args(KINDS),
+        "dev" => cargo.arg("build").args(PACKAGE_ARGS),
+        _ => cargo.arg("rustc").args(PACKAGE_ARGS).args(CRATE_TYPES),
     };
     finish(cargo, profile, host()?)
 }
@@ -66,8 +66,8 @@ pub fn build(profile: &str) -> Result<Library> {
 pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
     let zig = Zig::get()?;
     let mut cargo = zig.rustc(platform)?;
-    cargo.args(WHAT).args(KINDS);
-    finish(cargo, profile, platform.triple())?.for_users(&Binutils::of_rust(&zig)?)
+    cargo.args(PACKAGE_ARGS).args(CRATE_TYPES);
+    finish(cargo, profile, platform.triple())?.stripped(&Binutils::of_rust(&zig)?)
 }
 
 fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library> {

@@ -19,7 +19,7 @@ use crate::paths::workspace;
 pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
 
 /// Files with licences and notices start with one of these, in any case.
-const BEGINNINGS: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
+const PREFIXES: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
 
 /// The licences of all crates that cargo links into this package of the workspace for a target such as
 /// `aarch64-apple-darwin`, and of the standard library. Each text appears once, with the names of the packages that use it.
@@ -109,15 +109,15 @@ fn collect(folder: &Path, texts: &mut Vec<String>) -> std::io::Result<()> {
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().to_lowercase());
         if entry.file_type()?.is_dir() {
             collect(&path, texts)?;
-        } else if BEGINNINGS.iter().any(|begins| name.starts_with(begins)) && !name.ends_with(".rs") {
-            texts.push(tidied(&String::from_utf8_lossy(&fs::read(path)?)));
+        } else if PREFIXES.iter().any(|prefix| name.starts_with(prefix)) && !name.ends_with(".rs") {
+            texts.push(normalized(&String::from_utf8_lossy(&fs::read(path)?)));
         }
     }
     Ok(())
 }
 
 /// Removes differences in line endings, and empty lines at the start and the end.
-fn tidied(text: &str) -> String {
+fn normalized(text: &str) -> String {
     let lines: Vec<_> = text.lines().map(str::trim_end).collect();
     lines.join("\n").trim_matches('\n').to_owned()
 }
@@ -138,7 +138,7 @@ fn standard_library() -> Result<String> {
     for (entity, character) in [("&#60;", "<"), ("&#62;", ">"), ("&#34;", "\""), ("&#39;", "'"), ("&#38;", "&")] {
         text = text.replace(entity, character);
     }
-    let mut text = tidied(&text);
+    let mut text = normalized(&text);
     while text.contains("\n\n\n") {
         text = text.replace("\n\n\n", "\n\n");
     }

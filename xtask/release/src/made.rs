@@ -1,4 +1,4 @@
-//! Files below `target/` that are made from sources of the workspace, and made again only when a source has changed.
+//! A build cache: files below `target/` are built from sources of the workspace, and rebuilt only if one has changed.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 use crate::paths::{lock, workspace};
 
-/// Calls `make` to create `place`, unless it was already made from the same `sources` and `circumstances`. Sources are
+/// Calls `make` to create `place`, unless it was already built from the same `sources` and `settings`. Sources are
 /// files and directories of the workspace.
 ///
 /// # Errors
@@ -16,15 +16,15 @@ use crate::paths::{lock, workspace};
 pub fn made(
     place: &Path,
     sources: &[impl AsRef<Path>],
-    circumstances: &str,
+    settings: &str,
     make: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
-    let beside = |ending: &str| PathBuf::from(format!("{}.{ending}", place.display()));
+    let beside = |suffix: &str| PathBuf::from(format!("{}.{suffix}", place.display()));
     let stamp = beside("stamp");
     fs::create_dir_all(place.parent().unwrap_or(place)).with_context(|| place.display().to_string())?;
-    // Only one process makes it if several need it at the same time.
+    // Only one process builds it if several need it at the same time.
     let _lock = lock(&beside("lock")).with_context(|| beside("lock").display().to_string())?;
-    let wanted = format!("{:016x}", fingerprint(sources, circumstances)?);
+    let wanted = format!("{:016x}", fingerprint(sources, settings)?);
     if place.exists() && fs::read_to_string(&stamp).is_ok_and(|made_from| made_from == wanted) {
         return Ok(());
     }
@@ -34,9 +34,9 @@ pub fn made(
     fs::write(&stamp, wanted).with_context(|| stamp.display().to_string())
 }
 
-fn fingerprint(sources: &[impl AsRef<Path>], circumstances: &str) -> Result<u64> {
+fn fingerprint(sources: &[impl AsRef<Path>], settings: &str) -> Result<u64> {
     let mut hasher = DefaultHasher::new();
-    circumstances.hash(&mut hasher);
+    settings.hash(&mut hasher);
     for source in sources {
         add(&workspace().join(source), &mut hasher)?;
     }

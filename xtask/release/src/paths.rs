@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// The root of the workspace.
 pub fn workspace() -> PathBuf {
     let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
-    crate_dir.ancestors().nth(2).expect("the crate lies in the workspace").to_owned()
+    crate_dir.ancestors().nth(2).expect("the crate is in the workspace").to_owned()
 }
 
 /// The target directory of cargo.

@@ -81,7 +81,7 @@ impl Python {
     /// The interpreter of the environment with the tools. Installs them from PyPI if necessary.
     ///
     /// # Errors
-    /// A message for the user.
+    /// If a step fails; the error names it.
     pub fn with_tools() -> Result<Self> {
         let dir = directory()?;
         let tools = dir.join("tools");
@@ -104,7 +104,7 @@ impl Python {
     /// The interpreter of an environment with the package. Builds and installs it again if a source has changed.
     ///
     /// # Errors
-    /// A message for the user.
+    /// If a step fails; the error names it.
     pub fn with_package() -> Result<Self> {
         let (dir, machine) = (directory()?, Self::of_machine());
         let (place, out) = (dir.join("package"), dir.join("wheel"));
@@ -121,7 +121,7 @@ impl Python {
     /// The interpreter of an environment with the compiler zig (100 MB) and cargo-zigbuild. Installs it from PyPI if necessary.
     ///
     /// # Errors
-    /// A message for the user.
+    /// If a step fails; the error names it.
     pub fn with_zig() -> Result<Self> {
         let place = directory()?.join("zig");
         made(&place, &[""; 0], &ZIG.join(" "), || {
@@ -155,7 +155,7 @@ impl Python {
     /// Creates an environment in `dir`, installs this wheel or sdist into it, and makes pytest available.
     ///
     /// # Errors
-    /// A message for the user.
+    /// If a step fails; the error names it.
     pub fn install(&self, package: &Path, dir: &Path) -> Result<Self> {
         let (place, package) = (dir.to_string_lossy(), package.to_string_lossy());
         self.run(["-m", "venv", "--clear", "--without-pip", &place])?;

@@ -19,7 +19,7 @@ impl Zig {
     /// Installs both from PyPI if necessary (100 MB).
     ///
     /// # Errors
-    /// A message for the user.
+    /// If a step fails; the error names it.
     pub fn get() -> Result<Self> {
         Python::with_zig().map(Self)
     }

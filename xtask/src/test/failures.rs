@@ -16,9 +16,9 @@ const TESTS: usize = 10;
 pub(super) struct Failures {
     any_was_run: bool,
     targets: Vec<Target>,
-    place: Place,
+    section: Section,
     names: Vec<String>,
-    said: HashMap<String, Vec<String>>,
+    output: HashMap<String, Vec<String>>,
 }
 
 /// A test program that has failed.
@@ -32,16 +32,16 @@ struct Target {
 #[derive(Debug)]
 struct Test {
     name: String,
-    said: Vec<String>,
+    output: Vec<String>,
 }
 
 /// The part of a test program's output that is being read.
 #[derive(Debug, Default)]
-enum Place {
+enum Section {
     #[default]
     Running,
     /// The captured output of this test. None before the first test's output.
-    Said(Option<String>),
+    Output(Option<String>),
     /// The names of the failed tests.
     Names,
 }
@@ -51,44 +51,44 @@ impl Failures {
         self.any_was_run
     }
 
-    pub(super) fn hear(&mut self, line: &str) {
-        let said_by = line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----"));
+    pub(super) fn read_line(&mut self, line: &str) {
+        let output_of = line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----"));
         if line.starts_with("test result: ") {
             self.any_was_run = true;
-            self.place = Place::Running;
+            self.section = Section::Running;
         } else if let Some(("error: " | "error: doc", rest)) = line.split_once("test failed, to rerun pass `") {
             // Cargo prints this line even if the program crashed and reported no failed test.
-            self.ended(rest.trim_end_matches('`'));
+            self.add_target(rest.trim_end_matches('`'));
         } else if line == "failures:" {
             self.names.clear();
-            let lists = matches!(self.place, Place::Said(Some(_)));
-            self.place = if lists { Place::Names } else { Place::Said(None) };
-        } else if let (Some(name), Place::Said(_) | Place::Names) = (said_by, &self.place) {
-            self.place = Place::Said(Some(name.to_owned()));
+            let lists = matches!(self.section, Section::Output(Some(_)));
+            self.section = if lists { Section::Names } else { Section::Output(None) };
+        } else if let (Some(name), Section::Output(_) | Section::Names) = (output_of, &self.section) {
+            self.section = Section::Output(Some(name.to_owned()));
         } else {
-            match &self.place {
-                Place::Running | Place::Said(None) => {}
-                Place::Said(Some(name)) => self.said.entry(name.clone()).or_default().push(line.to_owned()),
-                Place::Names => self.names.extend(line.strip_prefix("    ").map(str::to_owned)),
+            match &self.section {
+                Section::Running | Section::Output(None) => {}
+                Section::Output(Some(name)) => self.output.entry(name.clone()).or_default().push(line.to_owned()),
+                Section::Names => self.names.extend(line.strip_prefix("    ").map(str::to_owned)),
             }
         }
     }
 
-    fn ended(&mut self, name: &str) {
-        let mut said = std::mem::take(&mut self.said);
-        let test = |name: String| Test { said: said.remove(&name).unwrap_or_default(), name };
+    fn add_target(&mut self, name: &str) {
+        let mut output = std::mem::take(&mut self.output);
+        let test = |name: String| Test { output: output.remove(&name).unwrap_or_default(), name };
         let tests = self.names.drain(..).map(test).collect();
         self.targets.push(Target { name: name.to_owned(), tests });
-        self.place = Place::Running;
+        self.section = Section::Running;
     }
 }
 
 impl fmt::Display for Failures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for test in self.targets.iter().flat_map(|target| &target.tests).take(TESTS) {
-            writeln!(f, "\n{} said last:", test.name)?;
-            let worth: Vec<_> = test.said.iter().filter(|line| is_worth_telling(line)).collect();
-            for line in &worth[worth.len().saturating_sub(LINES)..] {
+            writeln!(f, "\n{} printed last:", test.name)?;
+            let relevant: Vec<_> = test.output.iter().filter(|line| is_relevant(line)).collect();
+            for line in &relevant[relevant.len().saturating_sub(LINES)..] {
                 writeln!(f, "  {}", line.chars().take(WIDTH).collect::<String>())?;
             }
         }
@@ -98,7 +98,7 @@ impl fmt::Display for Failures {
                 writeln!(f, "  {}", test.name)?;
             }
             if target.tests.is_empty() {
-                writeln!(f, "  it ended before its tests had")?;
+                writeln!(f, "  the program exited before its tests had finished")?;
             }
         }
         Ok(())
@@ -106,7 +106,7 @@ impl fmt::Display for Failures {
 }
 
 /// Whether the line is neither empty nor part of a backtrace or of an etcd log.
-fn is_worth_telling(line: &str) -> bool {
+fn is_relevant(line: &str) -> bool {
     let line = line.trim_start();
     if line.starts_with(r#"{"level":"#) {
         return false;

@@ -1,4 +1,4 @@
-//! Runs the test programs, side by side if all are asked for.
+//! Runs the test programs, in parallel if all are selected.
 
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
@@ -12,10 +12,10 @@ use gocore_etcd_release::cargo::{messages, shown};
 use serde_json::Value;
 
 use super::failures::Failures;
-use super::{LIMIT, command};
+use super::{TIMEOUT_COMMAND, command};
 
-/// How many programs run at the same time. Most end with a test or two that wait, while the processors have nothing to do.
-const AT_ONCE: usize = 3;
+/// How many programs run at the same time. The last tests of most programs only wait, which leaves the CPU idle.
+const PARALLEL_PROGRAMS: usize = 3;
 /// How many tests of each of them run at the same time.
 const THREADS: &str = "4";
 /// The programs that take longest. They start first.
@@ -25,16 +25,16 @@ const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "i
 const DOC: &str = "--doc";
 
 /// Runs what the command tests, and prints its output immediately.
-pub(super) fn asked_for(test: Command) -> (Result<()>, Failures) {
+pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
     let shown = shown(&test);
     eprintln!("$ {shown}");
     let mut failures = Failures::default();
     let outcome = run(test, |line| println!("{line}"));
-    (heard(&shown, outcome, &mut failures), failures)
+    (record(&shown, outcome, &mut failures), failures)
 }
 
-/// Builds everything, and then runs all tests: several programs side by side, and the output of each is printed when it has
-/// ended. They run without cargo, which would let each wait while a test of another one builds something. `with_env` gives a
+/// Builds everything, and then runs all tests: several programs in parallel. The output of each is printed when it has
+/// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env` gives a
 /// command the environment of the tests.
 ///
 /// # Errors
@@ -49,12 +49,12 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     let result = Mutex::new((Ok(()), Failures::default()));
     let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
     thread::scope(|scope| {
-        for _ in 0..AT_ONCE {
+        for _ in 0..PARALLEL_PROGRAMS {
             scope.spawn(|| {
                 while let Some((name, command)) = next() {
                     let mut command = with_env(command);
                     command.env("RUST_TEST_THREADS", THREADS);
-                    let began = Instant::now();
+                    let started = Instant::now();
                     let mut outcome = run(command, |_| {});
                     if let Ok((status, output)) = &mut outcome
                         && !status.success()
@@ -63,11 +63,11 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
                         output.push(format!("error: test failed, to rerun pass `{name}`"));
                     }
                     let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
-                    println!("$ cargo test {name}    # {:.0?}", began.elapsed());
+                    println!("$ cargo test {name}    # {:.0?}", started.elapsed());
                     for line in outcome.iter().flat_map(|(_, output)| output) {
                         println!("{line}");
                     }
-                    let outcome = heard(&name, outcome, &mut result.1);
+                    let outcome = record(&name, outcome, &mut result.1);
                     result.0 = std::mem::replace(&mut result.0, Ok(())).and(outcome);
                 }
             });
@@ -76,7 +76,7 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     Ok(result.into_inner().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The test program that cargo says it has built, with the arguments with which `cargo test` runs it alone.
+/// The test program that a message of cargo reports, with the arguments with which `cargo test` runs it alone.
 fn program(message: &Value) -> Option<(String, Command)> {
     let path = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)?;
     let dir = Path::new(message["manifest_path"].as_str()?).parent()?;
@@ -88,23 +88,23 @@ fn program(message: &Value) -> Option<(String, Command)> {
         kind @ ("test" | "bin") => format!("--{kind} {}", target["name"].as_str()?),
         _ => "--lib".to_owned(),
     };
-    let limit = if cfg!(target_os = "linux") { LIMIT.as_slice() } else { &[] };
+    let limit = if cfg!(target_os = "linux") { TIMEOUT_COMMAND.as_slice() } else { &[] };
     let words = [limit, &[path]].concat();
     let mut program = Command::new(words[0]);
     program.args(&words[1..]).current_dir(dir);
     Some((format!("--package {package} {target}"), program))
 }
 
-/// Adds the failures in the output of a command, and says how the command has ended.
-fn heard(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
+/// Adds the failures in the output of a command, and fails if the command has failed.
+fn record(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
     let (status, output) = outcome.with_context(|| format!("`{shown}`"))?;
-    output.iter().for_each(|line| failures.hear(line));
+    output.iter().for_each(|line| failures.read_line(line));
     ensure!(status.success(), "`{shown}`: {status}");
     Ok(())
 }
 
-/// Runs the command, calls `hear` with each line of its output, and returns them all.
-fn run(mut command: Command, hear: impl Fn(&str) + Send + 'static) -> io::Result<(ExitStatus, Vec<String>)> {
+/// Runs the command, calls `on_line` with each line of its output, and returns them all.
+fn run(mut command: Command, on_line: impl Fn(&str) + Send + 'static) -> io::Result<(ExitStatus, Vec<String>)> {
     // stdout and stderr share a pipe, so that their lines stay in order.
     let (output, stdout) = io::pipe()?;
     command.stderr(stdout.try_clone()?).stdout(stdout);
@@ -112,14 +112,14 @@ fn run(mut command: Command, hear: impl Fn(&str) + Send + 'static) -> io::Result
     // `command` holds the write ends of the pipe. Close them, so that the reader sees the end of the output.
     drop(command);
     let lines = Arc::new(Mutex::new(Vec::new()));
-    let (all_heard, end) = mpsc::channel::<()>();
-    let heard = Arc::clone(&lines);
+    let (reader_done, end) = mpsc::channel::<()>();
+    let collected = Arc::clone(&lines);
     thread::spawn(move || {
-        let _all_heard = all_heard;
+        let _reader_done = reader_done;
         for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
             let line = String::from_utf8_lossy(&line).into_owned();
-            hear(&line);
-            heard.lock().unwrap_or_else(PoisonError::into_inner).push(line);
+            on_line(&line);
+            collected.lock().unwrap_or_else(PoisonError::into_inner).push(line);
         }
     });
     let status = child.wait()?;

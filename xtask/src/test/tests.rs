@@ -1,30 +1,30 @@
-use super::{command, last_words};
+use super::{command, summary};
 
 #[test]
-fn the_last_words_name_what_was_not_run_once() {
-    assert_eq!(last_words(&[], true, ""), "not run: nothing");
-    let said = last_words(&[], true, "b: no g++\na: no cmake\nb: no g++\n");
-    assert_eq!(said, "not run:\n  a (no cmake)\n  b (no g++)");
+fn the_summary_names_what_was_not_run_once() {
+    assert_eq!(summary(&[], true, ""), "not run: nothing");
+    let text = summary(&[], true, "b: no g++\na: no cmake\nb: no g++\n");
+    assert_eq!(text, "not run:\n  a (no cmake)\n  b (no g++)");
 }
 
 #[test]
-fn the_last_words_are_a_short_list_however_much_was_not_run() {
-    let noted: String = (0..100).map(|n| format!("test {n:02}: takes long: run it with `--all`\n")).collect();
-    let said = last_words(&[], true, &noted);
-    assert_eq!(said, "not run:\n  test 00, test 01, test 02, 97 more (takes long: run it with `--all`)");
+fn the_summary_is_short_however_much_was_not_run() {
+    let skipped: String = (0..100).map(|n| format!("test {n:02}: takes long: run it with `--all`\n")).collect();
+    let text = summary(&[], true, &skipped);
+    assert_eq!(text, "not run:\n  test 00, test 01, test 02, 97 more (takes long: run it with `--all`)");
 }
 
 #[test]
-fn a_part_is_not_taken_for_the_whole_nor_a_failed_build_for_a_run() {
+fn the_summary_reports_a_partial_run_and_a_failed_build() {
     let args = ["--test", "lock"].map(str::to_owned);
-    assert_eq!(last_words(&args, true, ""), "only what was asked for was run (--test lock); of that not run: nothing");
+    assert_eq!(summary(&args, true, ""), "only the selected tests were run (--test lock); of those, not run: nothing");
     for args in [&args[..], &[]] {
-        assert_eq!(last_words(args, false, ""), "no test was run");
+        assert_eq!(summary(args, false, ""), "no test was run");
     }
 }
 
 #[test]
-fn a_package_alone_has_the_features_that_the_others_ask_of_it_and_so_all_its_tests() {
+fn a_single_package_is_tested_with_all_features() {
     let test = command(&["--package", "gocore-etcd-core", "--lib"].map(str::to_owned));
     let args: Vec<_> = test.get_args().map(|arg| arg.to_string_lossy()).collect();
     assert!(args.iter().any(|arg| arg == "--all-features"), "{args:?}");

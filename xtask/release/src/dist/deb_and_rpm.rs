@@ -18,7 +18,7 @@ use crate::platform::Platform;
 /// The newest nfpm that Go 1.26 builds.
 const NFPM: &str = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0";
 /// The number of the ABI, as in the library's soname, is part of the name. So two of them can be installed.
-const RUN_TIME: &str = "libgocore-etcd0";
+const RUNTIME: &str = "libgocore-etcd0";
 
 /// A kind of package.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,38 +30,38 @@ enum Kind {
 /// What is in a package.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Part {
-    RunTime,
+    Runtime,
     Development,
     Program,
 }
 
 /// Makes the six packages in `out`.
 pub(super) fn packages(library: &Library, program: &Path, platform: Platform, out: &Path) -> Result<()> {
+    eprintln!("gocore_etcd: running nfpm, which Go builds the first time (about a minute) ...");
     for kind in [Kind::Deb, Kind::Rpm] {
         let staged = tempfile::tempdir_in(out).with_context(|| out.display().to_string())?;
         let usr = staged.path().join("usr");
         let files = install(library, &usr, &kind.libraries(platform))?;
-        let (run_time, development) = files.into_iter().partition(|file| is_needed_to_run(file));
+        let (runtime, development) = files.into_iter().partition(|file| is_needed_to_run(file));
         let program = install_program(program, platform, &usr)?;
-        for (part, files) in [(Part::RunTime, run_time), (Part::Development, development), (Part::Program, program)] {
+        for (part, files) in [(Part::Runtime, runtime), (Part::Development, development), (Part::Program, program)] {
             package(kind, part, platform, (staged.path(), &files), out)?;
         }
     }
     Ok(())
 }
 
-/// Makes one package of these files, which lie in a staging directory.
+/// Makes one package of these files, which are in a staging directory.
 fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, &[PathBuf]), out: &Path) -> Result<()> {
     let contents: Result<Vec<_>, _> = files.iter().map(|file| entry(staged, file, kind.name_of(part))).collect();
     let description = staged.join("nfpm.json");
-    fs::write(&description, kind.described(part, platform, contents?).to_string())
+    fs::write(&description, kind.nfpm_config(part, platform, contents?).to_string())
         .with_context(|| description.display().to_string())?;
-    // The first run builds nfpm, which takes a minute.
     let mut package = Command::new("go");
     package.env_remove("GOFLAGS").args(["run", NFPM, "package", "--packager", kind.name(), "--config"]);
     output_of(package.arg(&description).arg("--target").arg(out))?;
-    if (kind, part) == (Kind::Deb, Part::RunTime) {
-        add_shlibs(&out.join(format!("{RUN_TIME}_{VERSION}_{}.deb", platform.debian_architecture())), staged)?;
+    if (kind, part) == (Kind::Deb, Part::Runtime) {
+        add_shlibs(&out.join(format!("{RUNTIME}_{VERSION}_{}.deb", platform.debian_architecture())), staged)?;
     }
     Ok(())
 }
@@ -70,7 +70,7 @@ fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, 
 /// a program that links the library.
 fn add_shlibs(package: &Path, scratch: &Path) -> Result<()> {
     let shlibs = scratch.join("shlibs");
-    fs::write(&shlibs, format!("libgocore_etcd 0 {RUN_TIME} (>= {VERSION})\n"))
+    fs::write(&shlibs, format!("libgocore_etcd 0 {RUNTIME} (>= {VERSION})\n"))
         .with_context(|| shlibs.display().to_string())?;
     let script = r#"ar x "$1" control.tar.gz
         gzip -d control.tar.gz
@@ -86,7 +86,7 @@ fn is_needed_to_run(file: &Path) -> bool {
     name.starts_with("libgocore_etcd.so.") || name.contains("LICENSE")
 }
 
-/// A file or a link of the package. Its documents lie below its own name, because no file may be in two packages.
+/// A file or a link of the package. Its documents go below its own name, because no file may be in two packages.
 fn entry(staged: &Path, file: &Path, package: &str) -> Result<Value> {
     let place = Path::new("/").join(file.strip_prefix(staged).unwrap_or(file));
     let place = match place.strip_prefix("/usr/share/doc/gocore_etcd") {
@@ -109,7 +109,7 @@ impl Kind {
 
     fn name_of(self, part: Part) -> &'static str {
         match (part, self) {
-            (Part::RunTime, _) => RUN_TIME,
+            (Part::Runtime, _) => RUNTIME,
             (Part::Development, Self::Deb) => "libgocore-etcd-dev",
             (Part::Development, Self::Rpm) => "libgocore-etcd-devel",
             (Part::Program, _) => "gocore-etcd",
@@ -124,18 +124,18 @@ impl Kind {
         }
     }
 
-    fn described(self, part: Part, platform: Platform, mut contents: Vec<Value>) -> Value {
+    fn nfpm_config(self, part: Part, platform: Platform, mut contents: Vec<Value>) -> Value {
         let name = self.name_of(part);
         let depends = match (part, self) {
-            (Part::RunTime, Self::Deb) => vec!["libc6 (>= 2.28)".to_owned()],
-            (Part::RunTime, Self::Rpm) => vec!["glibc >= 2.28".to_owned()],
-            (Part::Development, Self::Deb) => vec![format!("{RUN_TIME} (= {VERSION})")],
-            (Part::Development, Self::Rpm) => vec![format!("{RUN_TIME} = {VERSION}")],
+            (Part::Runtime, Self::Deb) => vec!["libc6 (>= 2.28)".to_owned()],
+            (Part::Runtime, Self::Rpm) => vec!["glibc >= 2.28".to_owned()],
+            (Part::Development, Self::Deb) => vec![format!("{RUNTIME} (= {VERSION})")],
+            (Part::Development, Self::Rpm) => vec![format!("{RUNTIME} = {VERSION}")],
             (Part::Program, _) => Vec::new(),
         };
         // What rpmbuild writes into the packages of programs that use the library.
         let provides = match (part, self) {
-            (Part::RunTime, Self::Rpm) => vec!["libgocore_etcd.so.0()(64bit)".to_owned()],
+            (Part::Runtime, Self::Rpm) => vec!["libgocore_etcd.so.0()(64bit)".to_owned()],
             (Part::Development, Self::Rpm) => vec![format!("pkgconfig(gocore_etcd) = {VERSION}")],
             _ => Vec::new(),
         };
@@ -145,7 +145,7 @@ impl Kind {
             contents.push(json!({"src": licence, "dst": format!("/usr/share/doc/{name}/copyright")}));
         }
         let (section, what) = match part {
-            Part::RunTime => ("libs", "client for C and C++: shared library"),
+            Part::Runtime => ("libs", "client for C and C++: shared library"),
             Part::Development => {
                 ("libdevel", "client for C and C++: headers, static library, CMake and pkg-config files")
             }
@@ -162,7 +162,7 @@ impl Kind {
             "depends": depends,
             "provides": provides,
             "contents": contents,
-            "deb": {"triggers": {"activate_noawait": if part == Part::RunTime { vec!["ldconfig"] } else { Vec::new() }}},
+            "deb": {"triggers": {"activate_noawait": if part == Part::Runtime { vec!["ldconfig"] } else { Vec::new() }}},
         })
     }
 }

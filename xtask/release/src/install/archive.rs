@@ -1,5 +1,5 @@
 //! Makes the built libraries ready for users. They need no debug symbols, and from the static library only the functions
-//! of the header: other libraries written in Rust also contain Rust's own library, and the linker refuses a symbol that is
+//! of the header: other libraries written in Rust also contain Rust's standard library, and the linker refuses a symbol that is
 //! defined twice.
 
 use std::collections::BTreeSet;
@@ -49,15 +49,15 @@ impl Binutils {
         }
     }
 
-    /// Those that rustup and zig bring, for every architecture.
+    /// Those that come with rustup and zig, for every architecture.
     ///
     /// # Errors
-    /// If rustc does not say where they are.
+    /// If rustc does not print their location.
     pub fn of_rust(zig: &Zig) -> Result<Self> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         let output =
             output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;
-        let (sysroot, libraries) = output.trim().split_once('\n').context("rustc does not say where it is")?;
+        let (sysroot, libraries) = output.trim().split_once('\n').context("rustc printed no sysroot")?;
         let (sysroot, bin) = (Path::new(sysroot), Path::new(libraries).with_file_name("bin"));
         Ok(Self {
             ld: vec![bin.join("rust-lld").into(), "-flavor".into(), "gnu".into()],
@@ -86,13 +86,14 @@ impl Binutils {
 pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf> {
     let named = || dir.display().to_string();
     fs::create_dir_all(dir).with_context(named)?;
+    eprintln!("gocore_etcd: hiding the internal symbols of the static library ...");
     let symbols = workspace().join("ffi/abi/symbols.txt");
     let names = fs::read_to_string(&symbols).with_context(|| symbols.display().to_string())?;
     let [combined, object, map, renamed] =
         ["combined.o", "gocore_etcd.o", "sections", "renamed"].map(|name| dir.join(name));
     let sealed = dir.join("libgocore_etcd.a");
 
-    // Groups would be merged with those of other libraries. Sections that nobody needs stay: if they were left out here, weak
+    // Groups would be merged with those of other libraries. Unused sections stay: if they were left out here, weak
     // symbols of the system that only they use would become ordinary ones.
     let mut ld = tools.run(&tools.ld);
     ld.args(["-r", "--force-group-allocation", "-o"]).arg(&combined);

@@ -8,7 +8,7 @@ use super::Target;
 use crate::platform::Platform;
 use crate::program::NAME;
 
-/// Where bash, zsh and fish look for the completion of a program, and what lies there. The program prints the rest, so the
+/// Where bash, zsh and fish look for the completion of a program, and the content of that file. The program prints the rest, so the
 /// completion fits its version.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash-completion/completions/gocore-etcd", "eval \"$(gocore-etcd completion bash)\"\n"),
@@ -22,13 +22,13 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// Installs the program, its completions and its licences below the prefix `to`. Returns the installed files.
 ///
 /// # Errors
-/// A message for the user.
+/// If a step fails; the error names it.
 pub(crate) fn install_program(program: &Path, platform: Platform, to: &Path) -> Result<Vec<PathBuf>> {
-    let mut target = Target { to: to.to_owned(), lib: String::new(), placed: Vec::new() };
+    let mut target = Target { to: to.to_owned(), lib: String::new(), installed: Vec::new() };
     target.file(program, &format!("bin/{NAME}"), 0o755)?;
     for (name, text) in COMPLETIONS {
         target.text(text, &format!("share/{name}"))?;
     }
     target.licences("gocore-etcd-cli", &platform.with_musl().triple(), &format!("share/doc/{NAME}"))?;
-    Ok(target.placed)
+    Ok(target.installed)
 }

@@ -7,9 +7,9 @@ use anyhow::anyhow;
 use super::made;
 
 /// Makes `dir/made` from the directory `dir/source`. Returns whether it was made now.
-fn make(dir: &Path, circumstances: &str, outcome: Result<(), String>) -> (bool, Result<(), String>) {
+fn make(dir: &Path, settings: &str, outcome: Result<(), String>) -> (bool, Result<(), String>) {
     let (place, source, made_now) = (dir.join("made"), dir.join("source"), Cell::new(false));
-    let result = made(&place, &[source.to_str().expect("text")], circumstances, || {
+    let result = made(&place, &[source.to_str().expect("UTF-8")], settings, || {
         made_now.set(true);
         fs::write(&place, "")?;
         outcome.map_err(|why| anyhow!(why))
@@ -18,13 +18,13 @@ fn make(dir: &Path, circumstances: &str, outcome: Result<(), String>) -> (bool, 
 }
 
 #[test]
-fn it_is_made_again_when_something_it_was_made_from_has_changed_and_only_then() {
+fn it_is_rebuilt_only_when_an_input_has_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     let inner = dir.path().join("source/inner");
     let (file, imported) = (inner.join("file"), inner.join("__pycache__"));
     fs::create_dir_all(&imported).expect("made");
     fs::write(&file, "1").expect("written");
-    let made_now = |circumstances| make(dir.path(), circumstances, Ok(())).0;
+    let made_now = |settings| make(dir.path(), settings, Ok(())).0;
     assert!(made_now("here"));
     assert!(!made_now("here"));
     // Writing the same content is not a change, and neither are files that an import creates.
@@ -36,14 +36,14 @@ fn it_is_made_again_when_something_it_was_made_from_has_changed_and_only_then() 
     assert!(made_now("here"), "another content");
     fs::rename(&file, inner.join("other")).expect("renamed");
     assert!(made_now("here"), "another name");
-    assert!(made_now("there"), "other circumstances");
+    assert!(made_now("there"), "other settings");
     fs::remove_file(dir.path().join("made")).expect("removed");
-    assert!(made_now("there"), "it was taken away");
+    assert!(made_now("there"), "it was deleted");
     assert!(!made_now("there"));
 }
 
 #[test]
-fn what_was_left_half_made_is_not_taken_for_the_whole() {
+fn the_result_of_a_failed_build_is_not_reused() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::create_dir(dir.path().join("source")).expect("made");
     assert_eq!(make(dir.path(), "", Ok(())), (true, Ok(())));
@@ -53,7 +53,7 @@ fn what_was_left_half_made_is_not_taken_for_the_whole() {
 }
 
 #[test]
-fn a_source_that_is_not_there_is_named() {
+fn the_error_names_a_missing_source() {
     let dir = tempfile::tempdir().expect("a directory");
     let (made_now, result) = make(dir.path(), "", Ok(()));
     assert!(!made_now && result.is_err_and(|why| why.contains("/source: ")));

@@ -54,8 +54,10 @@ pub fn wheels() -> Result<PathBuf> {
     Ok(dir)
 }
 
-/// Runs maturin, and returns the file with this ending that it has written.
-fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
+/// Runs maturin, and returns the file with this suffix that it has written.
+fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
+    // maturin's output is shown only if it fails.
+    eprintln!("gocore_etcd: running maturin {} for the .{suffix} ...", args[0]);
     let source = paths::workspace().join("python");
     // The licences and the module are written to the same place for every platform.
     let _lock = lock(&directory()?.join("maturin.lock"))?;
@@ -71,13 +73,13 @@ fn package(ending: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
         zig.build_for(platform, &mut maturin)?;
     }
     output_of(as_from_a_shell(&mut maturin))?;
-    newest(out, ending).with_context(|| format!("maturin left no {ending} in {}", out.display()))
+    newest(out, suffix).with_context(|| format!("maturin wrote no {suffix} in {}", out.display()))
 }
 
-/// The file with this ending that was written last. The directory may have packages of other versions, and wheels that
+/// The file with this suffix that was written last. The directory may have packages of other versions, and wheels that
 /// pip has built for this machine alone.
-fn newest(dir: &Path, ending: &str) -> Option<PathBuf> {
-    let files = fs::read_dir(dir).ok()?.flatten().filter(|entry| entry.file_name().to_string_lossy().ends_with(ending));
+fn newest(dir: &Path, suffix: &str) -> Option<PathBuf> {
+    let files = fs::read_dir(dir).ok()?.flatten().filter(|entry| entry.file_name().to_string_lossy().ends_with(suffix));
     files.max_by_key(|entry| entry.metadata().and_then(|found| found.modified()).ok()).map(|entry| entry.path())
 }
 

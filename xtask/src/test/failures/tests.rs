@@ -49,21 +49,21 @@ error: 2 targets failed:
     `-p gocore-etcd-tests --test lock`
 ";
 
-fn heard(said: &str) -> Failures {
+fn parsed(output: &str) -> Failures {
     let mut failures = Failures::default();
-    said.lines().for_each(|line| failures.hear(line));
+    output.lines().for_each(|line| failures.read_line(line));
     failures
 }
 
 #[test]
-fn what_failed_is_named_at_the_end_after_what_it_said() {
-    let told = "
-keys::bad said last:
+fn failed_tests_are_listed_after_their_output() {
+    let report = "
+keys::bad printed last:
   the server's log
   thread 'keys::bad' (1) panicked at tests/kv/keys.rs:7:5:
   two are one
 
-txns::worse said last:
+txns::worse printed last:
   a program said:
   three are one
   --- the log of etcd alone at 127.0.0.1:1:
@@ -74,38 +74,38 @@ failed: -p gocore-etcd-tests --test kv
   txns::worse
 
 failed: -p gocore-etcd-tests --test lock
-  it ended before its tests had
+  the program exited before its tests had finished
 ";
-    assert_eq!(heard(RUN).to_string(), told);
+    assert_eq!(parsed(RUN).to_string(), report);
 }
 
 #[test]
 fn failed_examples_of_the_documentation_are_named_too() {
     let (tests, _) = RUN.split_once("     Running tests/lock").unwrap();
     let examples = tests.replace("error: test failed", "error: doctest failed").replace("--test kv", "--doc");
-    assert!(heard(&examples).to_string().contains("failed: -p gocore-etcd-tests --doc\n  keys::bad\n"));
+    assert!(parsed(&examples).to_string().contains("failed: -p gocore-etcd-tests --doc\n  keys::bad\n"));
 }
 
 #[test]
-fn a_run_without_failures_has_nothing_to_tell() {
-    let failures = heard("running 0 tests\ntest result: ok. 0 passed; 0 failed; 0 ignored; 0 measured\n");
+fn a_run_without_failures_prints_nothing() {
+    let failures = parsed("running 0 tests\ntest result: ok. 0 passed; 0 failed; 0 ignored; 0 measured\n");
     assert!(failures.to_string().is_empty() && failures.any_was_run());
-    assert!(!heard("error: could not compile `gocore-etcd-core`").any_was_run());
+    assert!(!parsed("error: could not compile `gocore-etcd-core`").any_was_run());
 }
 
 #[test]
-fn of_many_failures_all_are_named_and_few_are_told() {
+fn of_many_failures_all_are_named_and_few_have_their_output() {
     let mut failures = Failures::default();
-    failures.hear("failures:");
+    failures.read_line("failures:");
     let names: Vec<_> = (0..50).map(|number| format!("test_{number}")).collect();
     for name in &names {
-        failures.hear(&format!("---- {name} stdout ----"));
-        (0..1000).for_each(|line| failures.hear(&format!("line {line}")));
+        failures.read_line(&format!("---- {name} stdout ----"));
+        (0..1000).for_each(|line| failures.read_line(&format!("line {line}")));
     }
-    failures.hear("failures:");
-    names.iter().for_each(|name| failures.hear(&format!("    {name}")));
-    failures.hear("error: test failed, to rerun pass `--lib`");
-    let told = failures.to_string();
-    assert!(names.iter().all(|name| told.contains(&format!("\n  {name}\n"))), "{told}");
-    assert!(told.lines().count() < 250, "{told}");
+    failures.read_line("failures:");
+    names.iter().for_each(|name| failures.read_line(&format!("    {name}")));
+    failures.read_line("error: test failed, to rerun pass `--lib`");
+    let report = failures.to_string();
+    assert!(names.iter().all(|name| report.contains(&format!("\n  {name}\n"))), "{report}");
+    assert!(report.lines().count() < 250, "{report}");
 }
