@@ -1,4 +1,4 @@
-"""The benchmark process for other packages: ``peer.py ENDPOINT PACKAGE``. See player.c for the protocol; no locks."""
+"""The benchmark process for other packages: ``peer.py ENDPOINT PACKAGE``. See worker.c for the protocol; no locks."""
 
 from __future__ import annotations
 
@@ -8,19 +8,19 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
-from protocol import AT_ONCE, KEY, answer, orders, play, prefix
+from protocol import AT_ONCE, KEY, answer, commands, prefix, repeat
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
 
-async def obey(get: Callable[[], Awaitable[object]]) -> None:
+async def run_commands(get: Callable[[], Awaitable[object]]) -> None:
     """Run the commands with a package that uses asyncio."""
-    for what, number in orders():
+    for what, number in commands():
         took: list[int] = []
         until = time.perf_counter_ns() + number * 1_000_000
         at_once = AT_ONCE if what == "gets" else 1
-        await asyncio.gather(*(play(get, until, took) for _ in range(at_once)))
+        await asyncio.gather(*(repeat(get, until, took) for _ in range(at_once)))
         answer(took)
 
 
@@ -29,7 +29,7 @@ async def etcetra(host: str, port: int) -> None:
     from etcetra import EtcdClient, HostPortPair  # noqa: PLC0415
 
     async with EtcdClient(HostPortPair(host, port)).connect() as client:
-        await obey(lambda: client.get(KEY.decode()))
+        await run_commands(lambda: client.get(KEY.decode()))
 
 
 async def etcd_client(host: str, port: int) -> None:
@@ -37,7 +37,7 @@ async def etcd_client(host: str, port: int) -> None:
     from etcd_client import Client  # noqa: PLC0415
 
     async with Client([f"http://{host}:{port}"]).connect() as client:
-        await obey(lambda: client.get(KEY))
+        await run_commands(lambda: client.get(KEY))
 
 
 async def aetcd(host: str, port: int) -> None:
@@ -45,7 +45,7 @@ async def aetcd(host: str, port: int) -> None:
     from aetcd import Client  # noqa: PLC0415
 
     async with Client(host=host, port=port) as client:
-        await obey(lambda: client.get(KEY))
+        await run_commands(lambda: client.get(KEY))
 
 
 def etcd3(host: str, port: int) -> None:
@@ -63,28 +63,28 @@ def etcd3(host: str, port: int) -> None:
             if seen >= wanted:
                 changed.notify_all()
 
-    def have_come() -> bool:
+    def have_arrived() -> bool:
         return seen >= wanted
 
-    for what, number in orders():
+    for what, number in commands():
         took: list[int] = []
         if what == "watch":
             client.add_watch_prefix_callback(prefix(number), handle)
         elif what == "events":
-            began = time.process_time_ns()
+            start = time.process_time_ns()
             with changed:
                 wanted = number
-                changed.wait_for(have_come)
+                changed.wait_for(have_arrived)
                 seen = 0
-            took = [time.process_time_ns() - began]
+            took = [time.process_time_ns() - start]
         else:
             until = time.perf_counter_ns() + number * 1_000_000
-            began = time.perf_counter_ns()
-            while began < until:
+            start = time.perf_counter_ns()
+            while start < until:
                 client.get(KEY)
                 ended = time.perf_counter_ns()
-                took.append(ended - began)
-                began = ended
+                took.append(ended - start)
+                start = ended
         answer(took)
 
 

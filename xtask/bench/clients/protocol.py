@@ -20,21 +20,21 @@ def prefix(number: int) -> str:
     return f"/bench/events/{number}/"
 
 
-def orders() -> Iterator[tuple[str, int]]:
+def commands() -> Iterator[tuple[str, int]]:
     """Yield each command with its number."""
     while line := sys.stdin.readline():
         what, _, number = line.strip().partition(" ")
         yield what, int(number or 0)
 
 
-async def play(work: Callable[[], Awaitable[object]], until: int, took: list[int]) -> None:
+async def repeat(work: Callable[[], Awaitable[object]], until: int, took: list[int]) -> None:
     """Repeat the operation until this time, and record how long each call took."""
-    began = time.perf_counter_ns()
-    while began < until:
+    start = time.perf_counter_ns()
+    while start < until:
         await work()
         ended = time.perf_counter_ns()
-        took.append(ended - began)
-        began = ended
+        took.append(ended - start)
+        start = ended
 
 
 def answer(took: list[int]) -> None:

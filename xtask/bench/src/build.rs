@@ -24,15 +24,15 @@ fn directory() -> PathBuf {
     gocore_etcd_release::paths::target().join("bench")
 }
 
-fn player(name: &str) -> PathBuf {
+fn worker(name: &str) -> PathBuf {
     workspace().join("xtask/bench/clients").join(name)
 }
 
 /// The benchmark process in C, linked with the optimised library.
 pub(crate) fn c() -> Result<Command> {
     let library = Library::linked(&library::build("release")?.shared, &directory().join("lib"))?;
-    let program = directory().join("player");
-    library.compile(&player("player.c"), &program, &["-O2"])?;
+    let program = directory().join("worker");
+    library.compile(&worker("worker.c"), &program, &["-O2"])?;
     Ok(Command::new(program))
 }
 
@@ -45,22 +45,22 @@ pub(crate) fn python() -> Result<Python> {
 }
 
 /// A Python environment with another package. It is created once and then reused.
-pub(crate) fn peer(name: &str, wants: &[&str]) -> Result<Python> {
+pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
     let place = directory().join(name);
     let (python, stamp) = (Python::at(&place.join("bin/python")), place.join("installed"));
     if !stamp.exists() {
-        eprintln!("bringing {name} from PyPI, once ...");
+        eprintln!("installing {name} from PyPI, once ...");
         Python::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
         let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
-        python.run(pip.into_iter().chain(wants.iter().copied()))?;
+        python.run(pip.into_iter().chain(requirements.iter().copied()))?;
         fs::write(&stamp, "")?;
     }
     Ok(python)
 }
 
 /// A benchmark process in Python.
-pub(crate) fn python_player(python: &Python, script: &str) -> Command {
+pub(crate) fn python_worker(python: &Python, script: &str) -> Command {
     let mut command = python.command();
-    command.arg(player(script));
+    command.arg(worker(script));
     command
 }

@@ -20,8 +20,8 @@ use etcd_client::{Client as Plain, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
 use tokio::task::JoinSet;
 
-use super::player::Player;
 use super::work::VALUE;
+use super::worker::Worker;
 use rows::{Kind, ROWS, Row, registration_rounds};
 use table::{Line, Table};
 
@@ -53,7 +53,7 @@ impl Options {
 }
 
 /// Runs this process as the one that uses our library.
-pub(crate) async fn play(prefix: &str, endpoint: &str) -> Result<()> {
+pub(crate) async fn run_worker(prefix: &str, endpoint: &str) -> Result<()> {
     ours::run(prefix, endpoint).await
 }
 
@@ -75,24 +75,24 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     let table = Table::new(etcd, options.rounds, options.markdown);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
-    let mut players = programs.start()?;
+    let mut workers = programs.start()?;
     let mut failed = Vec::new();
     for row in ROWS.iter().filter(|row| options.has(row)) {
         eprintln!("{} ...", row.operation);
-        match measure(row, options.rounds, &programs, &mut players, &plain).await {
+        match measure(row, options.rounds, &programs, &mut workers, &plain).await {
             Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
             Err(why) => {
                 print!("{}", table.failed(row, &format!("{why:#}")));
                 failed.push(row.operation);
-                // The one that has failed may have ended.
-                players = programs.start()?;
+                // The process that has failed may have exited.
+                workers = programs.start()?;
             }
         }
     }
     if failed.is_empty() { Ok(()) } else { Err(anyhow!("not measured: {}", failed.join(", "))) }
 }
 
-/// What starts the processes that are compared.
+/// The programs that are compared.
 struct Programs {
     ours: PathBuf,
     go: PathBuf,
@@ -100,12 +100,12 @@ struct Programs {
 }
 
 impl Programs {
-    fn start(&self) -> Result<[Player; 2]> {
+    fn start(&self) -> Result<[Worker; 2]> {
         let mut ours = Command::new(&self.ours);
-        ours.args(["--player", "/ours", &self.endpoint]);
+        ours.args(["--worker", "/ours", &self.endpoint]);
         let mut go = Command::new(&self.go);
         go.args(["bench", "/go", &self.endpoint]);
-        Ok([Player::start("ours", ours)?, Player::start("the Go package", go)?])
+        Ok([Worker::start("ours", ours)?, Worker::start("the Go package", go)?])
     }
 }
 
@@ -114,13 +114,13 @@ async fn measure(
     row: &'static Row,
     rounds: usize,
     programs: &Programs,
-    players: &mut [Player; 2],
+    workers: &mut [Worker; 2],
     plain: &Plain,
 ) -> Result<(Vec<Line>, Vec<String>)> {
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     let mut remarks = Vec::new();
     if let Some(before) = row.before {
-        players.iter_mut().try_for_each(|player| player.ask(before, 1).map(drop))?;
+        workers.iter_mut().try_for_each(|worker| worker.ask(before, 1).map(drop))?;
     }
     let rounds = if row.kind == Kind::Registrations { registration_rounds(rounds) } else { rounds };
     for round in 0..=rounds {
@@ -128,7 +128,7 @@ async fn measure(
             // Each round has new processes, because their memory is measured.
             Kind::Registrations if round == 0 => continue,
             Kind::Registrations => registrations(programs.start()?, round, &mut remarks).await?,
-            Kind::Times | Kind::Events => in_turn(row, players, plain, round).await?,
+            Kind::Times | Kind::Events => in_turn(row, workers, plain, round).await?,
         };
         // Round 0 is a warm-up.
         if round > 0 {
@@ -144,21 +144,21 @@ async fn measure(
 type Measured = Vec<Vec<f64>>;
 
 /// Measures both sides one after the other. Each round starts with the other side.
-async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usize) -> Result<[Measured; 2]> {
+async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &Plain, round: usize) -> Result<[Measured; 2]> {
     let mut measured = [Vec::new(), Vec::new()];
     for place in 0..2 {
         let side = (round + place) % 2;
-        let player = &mut players[side];
+        let worker = &mut workers[side];
         measured[side] = match row.kind {
             Kind::Events => {
-                let cpu = process::cpu(player.id())?;
-                player.order(row.operation, row.count)?;
+                let cpu = process::cpu(worker.id())?;
+                worker.send(row.operation, row.count)?;
                 write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
-                let took = player.answer()?[0];
+                let took = worker.answer()?[0];
                 let each = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
-                vec![each(took), each(process::cpu(player.id())? - cpu)]
+                vec![each(took), each(process::cpu(worker.id())? - cpu)]
             }
-            _ => vec![player.ask(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
+            _ => vec![worker.ask(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
         };
     }
     Ok(measured)
@@ -169,14 +169,14 @@ async fn in_turn(row: &Row, players: &mut [Player; 2], plain: &Plain, round: usi
 ///
 /// If one of them then fails to deregister its instances, for example because their leases have expired on a busy
 /// machine, that is a remark: everything was measured.
-async fn registrations(mut players: [Player; 2], round: usize, remarks: &mut Vec<String>) -> Result<[Measured; 2]> {
+async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec<String>) -> Result<[Measured; 2]> {
     let mut took = [Duration::ZERO; 2];
     for place in 0..2 {
         let side = (round + place) % 2;
-        took[side] = players[side].ask("register_all", REGISTRATIONS)?[0];
+        took[side] = workers[side].ask("register_all", REGISTRATIONS)?[0];
     }
     tokio::time::sleep(SETTLED).await;
-    let ids = players.each_ref().map(Player::id);
+    let ids = workers.each_ref().map(Worker::id);
     let before = [process::cpu(ids[0])?, process::cpu(ids[1])?];
     tokio::time::sleep(STEADY).await;
     let mut measured = [Vec::new(), Vec::new()];
@@ -185,15 +185,15 @@ async fn registrations(mut players: [Player; 2], round: usize, remarks: &mut Vec
         let memory = process::memory(ids[side])?;
         measured[side] = vec![vec![took[side].as_secs_f64()], vec![memory as f64], vec![cpu.as_secs_f64()]];
     }
-    for player in &mut players {
-        if let Err(why) = player.ask("deregister_all", REGISTRATIONS) {
+    for worker in &mut workers {
+        if let Err(why) = worker.ask("deregister_all", REGISTRATIONS) {
             remarks.push(format!("round {round}: not all instances were deregistered: {why:#}"));
         }
     }
     Ok(measured)
 }
 
-/// Writes what the players need: a key, a held lock, a service with 10,000 instances, and another one with one
+/// Writes what the workers need: a key, a held lock, a service with 10,000 instances, and another one with one
 /// instance.
 async fn prepare(plain: &Plain, prefix: &str) -> Result<()> {
     let put = |key: &str, value: String| TxnOp::put(format!("{prefix}/{key}"), value, None);

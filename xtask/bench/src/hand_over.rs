@@ -24,24 +24,24 @@ pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>> {
 
 /// All waiters are in the queue before the first release. Measures from the start of a release until the next owner has
 /// the lock.
-pub(crate) fn ours_in_line(ours: &Client, plain: &Plain) -> impl Work {
+pub(crate) fn ours_queued(ours: &Client, plain: &Plain) -> impl Work {
     async move |until| {
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = ours.lock("in line", TTL).await?;
-            let baton = Baton::default();
+            let head = ours.lock("queued", TTL).await?;
+            let last_release = LastRelease::default();
             let waiter = |_| {
-                let (ours, baton) = (ours.clone(), baton.clone());
+                let (ours, last_release) = (ours.clone(), last_release.clone());
                 async move {
-                    let lock = ours.lock("in line", TTL).await?;
-                    let took = baton.passed_on().into_iter().collect();
+                    let lock = ours.lock("queued", TTL).await?;
+                    let took = last_release.record().into_iter().collect();
                     lock.unlock().await?;
                     Ok(took)
                 }
             };
             let begin = async {
-                all_queued(plain, "/go-core/locks/in line/").await?;
-                baton.passed_on();
+                all_queued(plain, "/go-core/locks/queued/").await?;
+                last_release.record();
                 Ok(head.unlock().await?)
             };
             let (took, ()) = tokio::try_join!(together(WAITERS, waiter), begin)?;
@@ -52,26 +52,26 @@ pub(crate) fn ours_in_line(ours: &Client, plain: &Plain) -> impl Work {
 }
 
 /// The same with etcd's own lock service.
-pub(crate) fn plain_in_line(plain: &Plain, leases: Vec<i64>, head: i64) -> impl Work {
+pub(crate) fn plain_queued(plain: &Plain, leases: Vec<i64>, head: i64) -> impl Work {
     async move |until| {
         let mut locks = plain.lock_client();
         let options = |lease| Some(LockOptions::new().with_lease(lease));
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = locks.lock("/bench/in line", options(head)).await?;
-            let baton = Baton::default();
+            let head = locks.lock("/bench/queued", options(head)).await?;
+            let last_release = LastRelease::default();
             let waiter = |place: usize| {
-                let (mut locks, baton, lease) = (plain.lock_client(), baton.clone(), leases[place]);
+                let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[place]);
                 async move {
-                    let lock = locks.lock("/bench/in line", options(lease)).await?;
-                    let took = baton.passed_on().into_iter().collect();
+                    let lock = locks.lock("/bench/queued", options(lease)).await?;
+                    let took = last_release.record().into_iter().collect();
                     locks.unlock(lock.key()).await?;
                     Ok(took)
                 }
             };
             let begin = async {
-                all_queued(plain, "/bench/in line/").await?;
-                baton.passed_on();
+                all_queued(plain, "/bench/queued/").await?;
+                last_release.record();
                 Ok(plain.lock_client().unlock(head.key()).await?)
             };
             let (took, _) = tokio::try_join!(together(WAITERS, waiter), begin)?;
@@ -94,46 +94,46 @@ async fn all_queued(plain: &Plain, queue: &str) -> Result<()> {
 /// Each owner queues again right after its release, so that etcd handles new entries and releases at the same time.
 pub(crate) fn ours(ours: &Client) -> impl Work {
     async move |until| {
-        let baton = Baton::default();
-        let runner = |_| {
-            let (ours, baton) = (ours.clone(), baton.clone());
+        let last_release = LastRelease::default();
+        let contender = |_| {
+            let (ours, last_release) = (ours.clone(), last_release.clone());
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let lock = ours.lock("passed on", TTL).await?;
-                    took.extend(baton.passed_on());
+                    took.extend(last_release.record());
                     lock.unlock().await?;
                 }
                 Ok(took)
             }
         };
-        together(WAITERS, runner).await
+        together(WAITERS, contender).await
     }
 }
 
 /// The same with etcd's own lock service.
 pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
     async move |until| {
-        let baton = Baton::default();
-        let runner = |place: usize| {
-            let (mut locks, baton, lease) = (plain.lock_client(), baton.clone(), leases[place]);
+        let last_release = LastRelease::default();
+        let contender = |place: usize| {
+            let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[place]);
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let options = LockOptions::new().with_lease(lease);
                     let lock = locks.lock("/bench/passed on", Some(options)).await?;
-                    took.extend(baton.passed_on());
+                    took.extend(last_release.record());
                     locks.unlock(lock.key()).await?;
                 }
                 Ok(took)
             }
         };
-        together(WAITERS, runner).await
+        together(WAITERS, contender).await
     }
 }
 
 /// The minimum that a hand-over needs: a write, its event, and a read that confirms it.
-pub(crate) async fn floor(plain: &Plain) -> Result<impl Work> {
+pub(crate) async fn lower_bound(plain: &Plain) -> Result<impl Work> {
     const KEY: &str = "/bench/event";
     let mut events = plain.watch_client().watch(KEY, None).await?;
     // The first message confirms that the watch was created.
@@ -143,25 +143,25 @@ pub(crate) async fn floor(plain: &Plain) -> Result<impl Work> {
         let mut took = Vec::new();
         while Instant::now() < until {
             let mut writer = kv.clone();
-            let began = Instant::now();
+            let start = Instant::now();
             let put = tokio::spawn(async move { writer.put(KEY, VALUE, None).await });
             events.message().await?;
             kv.get(KEY, None).await?;
-            took.push(began.elapsed());
+            took.push(start.elapsed());
             put.await??;
         }
         Ok(took)
     })
 }
 
-/// The time at which the last owner began its release.
+/// The time at which the last owner started its release.
 #[derive(Clone, Default)]
-pub(crate) struct Baton(Arc<Mutex<Option<Instant>>>);
+pub(crate) struct LastRelease(Arc<Mutex<Option<Instant>>>);
 
-impl Baton {
-    /// To be called by the new owner, right before its own release. Returns the time since the previous release began.
-    pub(crate) fn passed_on(&self) -> Option<Duration> {
-        let given = self.0.lock().unwrap_or_else(PoisonError::into_inner).replace(Instant::now());
-        given.map(|given| given.elapsed())
+impl LastRelease {
+    /// To be called by the new owner, right before its own release. Returns the time since the previous release started.
+    pub(crate) fn record(&self) -> Option<Duration> {
+        let previous = self.0.lock().unwrap_or_else(PoisonError::into_inner).replace(Instant::now());
+        previous.map(|release| release.elapsed())
     }
 }

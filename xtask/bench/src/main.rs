@@ -5,7 +5,7 @@
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
 //! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`surfaces`]: the same operations through C and Python, and through other Python packages
-//! - [`player`], [`build`]: the processes that run these operations
+//! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package, for `--go`
 //! - [`report`]: the tables with their targets, and the JSON output
 
@@ -13,11 +13,11 @@ mod build;
 mod go;
 mod hand_over;
 mod measure;
-mod player;
 mod report;
 mod scaling;
 mod surfaces;
 mod work;
+mod worker;
 
 use std::fs;
 use std::path::PathBuf;
@@ -32,7 +32,7 @@ use gocore_etcd_tests::{Etcd, Server, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
 
 use measure::{Samples, Work, alternate};
-use report::{Aim, Report, Row};
+use report::{Report, Row, Target};
 
 /// Measures how long operations take, also with plain etcd-client and other packages.
 #[derive(Parser)]
@@ -55,9 +55,9 @@ struct Options {
     compares_with_go: bool,
     #[command(flatten)]
     go: go::Options,
-    /// Be the process that uses our library in that comparison
+    /// Run as the process that uses this library in that comparison
     #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
-    player: Vec<String>,
+    worker: Vec<String>,
 }
 
 fn main() -> ExitCode {
@@ -71,10 +71,10 @@ fn main() -> ExitCode {
 }
 
 fn run(options: &Options) -> Result<()> {
-    if let [prefix, endpoint] = &options.player[..] {
-        // As `#[tokio::main]` makes it.
+    if let [prefix, endpoint] = &options.worker[..] {
+        // The runtime that `#[tokio::main]` creates.
         let runtime = Builder::new_multi_thread().enable_all().build()?;
-        return runtime.block_on(go::play(prefix, endpoint));
+        return runtime.block_on(go::run_worker(prefix, endpoint));
     }
     if options.compares_with_go {
         return runtime()?.block_on(go::run(&options.go));
@@ -113,7 +113,7 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     // Last, because it leaves many keys in etcd.
     let scalings = match options.surfaces_only {
         true => Vec::new(),
-        false => scaling::measure(&ours, time).await?,
+        false => scaling::measure(&server, &ours, time).await?,
     };
     for client in [&ours, &other] {
         client.close().await?;
@@ -124,10 +124,10 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
 /// The measurements in Rust, compared with the plain client.
 async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Duration) -> Result<Vec<Row>> {
     let [mine, its] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
-    let mut rows = vec![Row::new("get", mine, its).aim(Aim::OfPlain(1.05))];
+    let mut rows = vec![Row::new("get", mine, its).target(Target::OfPlain(1.05))];
 
     let [mine, its] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
-    rows.push(Row::new("put", mine, its).aim(Aim::OfPlain(1.05)));
+    rows.push(Row::new("put", mine, its).target(Target::OfPlain(1.05)));
 
     let [mine, its] = alternate("32 gets", time, [&mut work::gets(ours), &mut work::plain_gets(plain)]).await?;
     rows.push(Row::new("32 concurrent gets", mine, its));
@@ -138,42 +138,42 @@ async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Durati
     let (mut put, mut two_puts) = (work::put(ours), work::two_puts(plain));
     let mut its = work::plain_lock(plain, lease);
     let sides: [&mut dyn Work; 4] = [&mut work::lock(ours), &mut its, &mut two_puts, &mut put];
-    let [mine, its, floor, scale] = alternate("lock", time, sides).await?;
-    let row = Row::new("lock + unlock", mine, its).floor("2 puts", floor.median());
-    rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
+    let [mine, its, lower_bound, scale] = alternate("lock", time, sides).await?;
+    let row = Row::new("lock + unlock", mine, its).lower_bound("2 puts", lower_bound.median());
+    rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
 
     let sharing = gocore_etcd_core::LockOptions::new();
     for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
         let [mine, its] = alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
-        rows.push(Row::new(name, mine, its).beside("our plain lock").aim(Aim::OfPlain(1.2)));
+        rows.push(Row::new(name, mine, its).compared_with("our plain lock").target(Target::OfPlain(1.2)));
     }
 
     let mut its = work::plain_campaign(plain, lease);
     let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut its, &mut two_puts, &mut put];
-    let [mine, its, floor, scale] = alternate("campaign", time, sides).await?;
-    let row = Row::new("campaign + resign", mine, its).floor("2 puts", floor.median());
-    rows.push(row.aim(Aim::of_go(0.35, 4.1, &scale)));
+    let [mine, its, lower_bound, scale] = alternate("campaign", time, sides).await?;
+    let row = Row::new("campaign + resign", mine, its).lower_bound("2 puts", lower_bound.median());
+    rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
 
     let held = other.lock(work::HELD, work::TTL).await?;
     let sides: [&mut dyn Work; 3] = [&mut work::try_lock(ours), &mut work::plain_get(plain), &mut put];
     let [mine, its, scale] = alternate("try", time, sides).await?;
     let get = its.median();
-    let row = Row::new("contended try_lock", mine, its).beside("a get").floor("1 get", get);
-    rows.push(row.aim(Aim::of_go(0.1, 3.8, &scale)));
+    let row = Row::new("contended try_lock", mine, its).compared_with("a get").lower_bound("1 get", get);
+    rows.push(row.target(Target::of_go(0.1, 3.8, &scale)));
     held.unlock().await?;
 
     let leases = hand_over::leases(plain).await?;
-    let mut floor = hand_over::floor(plain).await?;
-    let mut its = hand_over::plain_in_line(plain, leases.clone(), lease);
-    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_in_line(ours, plain), &mut its, &mut floor, &mut put];
+    let mut lower_bound = hand_over::lower_bound(plain).await?;
+    let mut its = hand_over::plain_queued(plain, leases.clone(), lease);
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_queued(ours, plain), &mut its, &mut lower_bound, &mut put];
     let [mine, its, bare, scale] = alternate("hand-over", time, sides).await?;
-    let row = Row::new("hand-over, 16 waiters", mine, its).floor("put + event + get", bare.median());
-    rows.push(row.aim(Aim::of_go(0.4, 3.2, &scale)));
+    let row = Row::new("hand-over, 16 waiters", mine, its).lower_bound("put + event + get", bare.median());
+    rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
 
     let mut its = hand_over::plain(plain, leases);
-    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut its, &mut floor, &mut put];
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut its, &mut lower_bound, &mut put];
     let [mine, its, bare, scale] = alternate("hand-over again", time, sides).await?;
-    let row = Row::new("…, queueing again", mine, its).floor("put + event + get", bare.median());
-    rows.push(row.aim(Aim::of_go(0.4, 3.2, &scale)));
+    let row = Row::new("…, queueing again", mine, its).lower_bound("put + event + get", bare.median());
+    rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
     Ok(rows)
 }

@@ -76,9 +76,9 @@ pub(crate) async fn alternate_all(what: &str, time: Duration, sides: &mut [&mut 
         }
         for place in 0..count {
             let side = (turn + place) % count;
-            let began = Instant::now();
-            let round = sides[side].round(began + ROUND).await.with_context(|| what.to_string())?;
-            all[side].time += began.elapsed();
+            let start = Instant::now();
+            let round = sides[side].round(start + ROUND).await.with_context(|| what.to_string())?;
+            all[side].time += start.elapsed();
             all[side].latencies.extend(round);
         }
     }
@@ -95,9 +95,9 @@ pub(crate) async fn repeat<E: Into<anyhow::Error>>(
 ) -> Round {
     let mut latencies = Vec::new();
     while Instant::now() < until {
-        let began = Instant::now();
+        let start = Instant::now();
         operation().await.map_err(Into::into)?;
-        latencies.push(began.elapsed());
+        latencies.push(start.elapsed());
     }
     Ok(latencies)
 }

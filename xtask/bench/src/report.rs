@@ -9,23 +9,23 @@ use super::Samples;
 use super::scaling::Scaling;
 use super::surfaces::Table;
 
-/// How long a put took when the Go package was measured. Its figures are scaled by the duration of our put.
+/// How long a put took when the Go package was measured. Its times are scaled by the duration of our put.
 const GO_PUT: Duration = Duration::from_micros(600);
 
 /// A target: the upper limit for our median.
 #[derive(Clone, Copy)]
-pub(crate) enum Aim {
+pub(crate) enum Target {
     /// This multiple of the plain client's median.
     OfPlain(f64),
     /// This duration.
     Absolute(Duration),
 }
 
-impl Aim {
+impl Target {
     /// This share of the time that the Go package needs, scaled to the speed of this machine by the duration of a put.
-    pub(crate) fn of_go(share: f64, go_millis: f64, put: &Samples) -> Aim {
+    pub(crate) fn of_go(share: f64, go_millis: f64, put: &Samples) -> Target {
         let scale = put.median().as_secs_f64() / GO_PUT.as_secs_f64();
-        Aim::Absolute(Duration::from_secs_f64(share * go_millis / 1000.0 * scale))
+        Target::Absolute(Duration::from_secs_f64(share * go_millis / 1000.0 * scale))
     }
 }
 
@@ -36,38 +36,38 @@ pub(crate) struct Row {
     plain: Samples,
     /// What the plain client does instead, if it does not have the operation.
     instead: Option<&'static str>,
-    floor: Option<(&'static str, Duration)>,
-    aim: Option<Aim>,
+    lower_bound: Option<(&'static str, Duration)>,
+    target: Option<Target>,
 }
 
 impl Row {
     pub(crate) fn new(name: &'static str, ours: Samples, plain: Samples) -> Row {
-        Row { name, ours, plain, instead: None, floor: None, aim: None }
+        Row { name, ours, plain, instead: None, lower_bound: None, target: None }
     }
 
-    pub(crate) fn beside(mut self, instead: &'static str) -> Row {
+    pub(crate) fn compared_with(mut self, instead: &'static str) -> Row {
         self.instead = Some(instead);
         self
     }
 
-    pub(crate) fn floor(mut self, what: &'static str, median: Duration) -> Row {
-        self.floor = Some((what, median));
+    pub(crate) fn lower_bound(mut self, what: &'static str, median: Duration) -> Row {
+        self.lower_bound = Some((what, median));
         self
     }
 
-    pub(crate) fn aim(mut self, aim: Aim) -> Row {
-        self.aim = Some(aim);
+    pub(crate) fn target(mut self, target: Target) -> Row {
+        self.target = Some(target);
         self
     }
 
     fn ratio(&self) -> f64 {
-        over(self.ours.median(), self.plain.median())
+        ratio_of(self.ours.median(), self.plain.median())
     }
 
     fn limit(&self) -> Option<Duration> {
-        self.aim.map(|aim| match aim {
-            Aim::OfPlain(share) => self.plain.median().mul_f64(share),
-            Aim::Absolute(limit) => limit,
+        self.target.map(|target| match target {
+            Target::OfPlain(share) => self.plain.median().mul_f64(share),
+            Target::Absolute(limit) => limit,
         })
     }
 
@@ -82,11 +82,11 @@ impl Row {
             "plain": side(&self.plain),
             "plain_does": self.instead.unwrap_or("the same"),
             "ratio": self.ratio(),
-            "floor": self.floor.map(|(what, floor)| {
-                json!({"what": what, "p50_ms": millis(floor), "ratio": over(self.ours.median(), floor)})
+            "lower_bound": self.lower_bound.map(|(what, lower_bound)| {
+                json!({"what": what, "p50_ms": millis(lower_bound), "ratio": ratio_of(self.ours.median(), lower_bound)})
             }),
-            "aim_ms": self.limit().map(millis),
-            "aim_met": self.limit().map(|limit| self.ours.median() <= limit),
+            "target_ms": self.limit().map(millis),
+            "target_met": self.limit().map(|limit| self.ours.median() <= limit),
         })
     }
 }
@@ -119,7 +119,7 @@ impl fmt::Display for Report {
         writeln!(f, "{} s a row, the sides in turns of 0.1 s; times in milliseconds\n", self.time.as_secs())?;
         let (ours, plain) = ("gocore_etcd", "plain etcd-client");
         writeln!(f, "{:22} {ours:^24}   {plain:^24}", "")?;
-        writeln!(f, "{:22} {SIDE}   {SIDE}   {:>5}   {:>6}  {:3}   floor", "", "ratio", "aim", "met")?;
+        writeln!(f, "{:22} {SIDE}   {SIDE}   {:>5}   {:>6}  {:3}   lower bound", "", "ratio", "target", "met")?;
         for row in &self.rows {
             write!(f, "{:22} ", row.name)?;
             for side in [&row.ours, &row.plain] {
@@ -134,17 +134,17 @@ impl fmt::Display for Report {
                 }
                 None => write!(f, "{:>6}  {:3}   ", "-", "")?,
             }
-            if let Some((what, floor)) = row.floor {
-                write!(f, "{:.2} × {what} ({:.3})", over(row.ours.median(), floor), millis(floor))?;
+            if let Some((what, lower_bound)) = row.lower_bound {
+                write!(f, "{:.2} × {what} ({:.3})", ratio_of(row.ours.median(), lower_bound), millis(lower_bound))?;
             }
             if let Some(instead) = row.instead {
-                write!(f, "; plain has none, {instead} stands in")?;
+                write!(f, "; compared with {instead}")?;
             }
             writeln!(f)?;
         }
         writeln!(
             f,
-            "\nratio: of the medians. aim: of plain's 1.05; of the Go package's 0.35, 0.1, 0.4, scaled by our put."
+            "\nratio: of the medians. target: a multiple of the plain client's time, or of the Go package's scaled by our put."
         )?;
         writeln!(f)?;
         self.scalings.iter().try_for_each(|row| write!(f, "{row}"))?;
@@ -154,7 +154,7 @@ impl fmt::Display for Report {
 
 const SIDE: &str = "    p50     p99     rate";
 
-fn over(a: Duration, b: Duration) -> f64 {
+fn ratio_of(a: Duration, b: Duration) -> f64 {
     a.as_secs_f64() / b.as_secs_f64()
 }
 

@@ -12,19 +12,19 @@ use tokio::runtime::Runtime;
 
 use super::build::{self, PEERS};
 use super::measure::{Round, Samples, Work, alternate_all};
-use super::player::Player;
 use super::report::millis;
 use super::work;
+use super::worker::Worker;
 
 /// The measurements of one operation.
 pub(crate) struct Table {
     work: &'static str,
     sides: Vec<(&'static str, Samples)>,
-    aims: Vec<Aim>,
+    targets: Vec<Target>,
 }
 
 /// A target, and whether it was met.
-struct Aim {
+struct Target {
     what: String,
     met: bool,
 }
@@ -40,17 +40,17 @@ impl Threads {
     fn connect(endpoint: &str) -> Result<Threads> {
         let runtime = Runtime::new()?;
         let connecting = Client::connect(ClientConfig::new([endpoint]));
-        let client = beside(|| runtime.block_on(connecting))?;
+        let client = outside_runtime(|| runtime.block_on(connecting))?;
         Ok(Threads { runtime: Some(runtime), client })
     }
 }
 
 impl Work for &Threads {
     fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>> {
-        let Some(runtime) = &self.runtime else { return Box::pin(async { Err(anyhow!("it has ended")) }) };
+        let Some(runtime) = &self.runtime else { return Box::pin(async { Err(anyhow!("the runtime has shut down")) }) };
         let mut get = work::get(&self.client);
         // This blocks the thread, which is fine because no other side works during this round.
-        Box::pin(async move { beside(|| runtime.block_on(get.round(until))) })
+        Box::pin(async move { outside_runtime(|| runtime.block_on(get.round(until))) })
     }
 }
 
@@ -63,38 +63,38 @@ impl Drop for Threads {
 }
 
 /// Runs `work` on a thread that is not in a runtime, because `block_on` panics inside of one.
-fn beside<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+fn outside_runtime<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     std::thread::scope(|scope| scope.spawn(work).join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
 }
 
-/// The running players.
-struct Players {
-    c: Player,
-    python: Player,
-    asyncio: Player,
-    peers: Vec<Player>,
+/// The running workers.
+struct Workers {
+    c: Worker,
+    python: Worker,
+    asyncio: Worker,
+    peers: Vec<Worker>,
 }
 
-impl Players {
-    fn start(endpoint: &str) -> Result<Players> {
+impl Workers {
+    fn start(endpoint: &str) -> Result<Workers> {
         let start = |name, mut command: std::process::Command, more: &[&str]| {
             command.arg(endpoint).args(more);
-            Player::start(name, command)
+            Worker::start(name, command)
         };
         let python = build::python()?;
-        let peer = |(name, wants): &(&'static str, &[&str])| {
-            start(name, build::python_player(&build::peer(name, wants)?, "peer.py"), &[name])
+        let peer = |(name, requirements): &(&'static str, &[&str])| {
+            start(name, build::python_worker(&build::peer(name, requirements)?, "peer.py"), &[name])
         };
-        Ok(Players {
+        Ok(Workers {
             c: start("C", build::c()?, &[])?,
-            python: start("Python", build::python_player(&python, "player.py"), &[])?,
-            asyncio: start("asyncio", build::python_player(&python, "player_async.py"), &[])?,
+            python: start("Python", build::python_worker(&python, "worker.py"), &[])?,
+            asyncio: start("asyncio", build::python_worker(&python, "worker_async.py"), &[])?,
             peers: PEERS.iter().map(peer).collect::<Result<_, _>>()?,
         })
     }
 
-    /// The players of our languages, and those of the other packages in `peers`.
-    fn all(&mut self, peers: &'static [&'static str]) -> impl Iterator<Item = &mut Player> {
+    /// The workers of our languages, and those of the other packages in `peers`.
+    fn all(&mut self, peers: &'static [&'static str]) -> impl Iterator<Item = &mut Worker> {
         let others = self.peers.iter_mut().filter(|peer| peers.contains(&peer.name()));
         [&mut self.c, &mut self.python, &mut self.asyncio].into_iter().chain(others)
     }
@@ -105,7 +105,7 @@ const WORKS: [(&str, &[&str]); 3] =
     [("get", &["etcetra", "etcd-client-py", "etcd3"]), ("gets", &["etcetra", "aetcd"]), ("lock", &[])];
 
 pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &Plain, time: Duration) -> Result<Vec<Table>> {
-    let mut players = Players::start(endpoint)?;
+    let mut workers = Workers::start(endpoint)?;
     let threads = Threads::connect(endpoint)?;
     let mut tables = Vec::new();
     for (what, peers) in WORKS {
@@ -113,20 +113,20 @@ pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &Plain, time: 
         if what == "get" {
             sides.push((TOKIO_MAIN, Box::new(&threads)));
         }
-        for player in players.all(peers) {
-            sides.push((player.name(), Box::new(player.work(what))));
+        for worker in workers.all(peers) {
+            sides.push((worker.name(), Box::new(worker.work(what))));
         }
         tables.push(Table::of(what, time, sides).await?);
     }
     let view = work::view(ours).await?;
     let mut sides: Vec<Side<'_>> = vec![("Rust", Box::new(work::pick(&view)))];
-    for player in [&mut players.c, &mut players.python] {
-        sides.push((player.name(), Box::new(player.work("pick"))));
+    for worker in [&mut workers.c, &mut workers.python] {
+        sides.push((worker.name(), Box::new(worker.work("pick"))));
     }
     tables.push(Table::of("pick", time, sides).await?);
     let mut sides: Vec<Side<'_>> = Vec::new();
-    for player in players.all(&["etcd3"]) {
-        sides.push((player.name(), Box::new(player.events(plain)?)));
+    for worker in workers.all(&["etcd3"]) {
+        sides.push((worker.name(), Box::new(worker.events(plain)?)));
     }
     tables.push(Table::of("event", time, sides).await?);
     Ok(tables)
@@ -146,9 +146,9 @@ fn rust<'a>(what: &str, ours: &'a Client) -> Box<dyn Work + 'a> {
 }
 
 /// The target for C compared with Rust. C may take a little longer, because its I/O can be on another thread.
-fn above(whom: &str, c: f64, rust: f64) -> Aim {
+fn above(other: &str, c: f64, rust: f64) -> Target {
     let met = c <= (rust * 1.05).max(rust + 5e-6);
-    Aim { what: format!("C at most 5 % or 5 µs above {whom} ({:+.1} µs)", (c - rust) * 1e6), met }
+    Target { what: format!("C at most 5 % or 5 µs above {other} ({:+.1} µs)", (c - rust) * 1e6), met }
 }
 
 impl Table {
@@ -156,15 +156,15 @@ impl Table {
         let names: Vec<_> = sides.iter().map(|(name, _)| *name).collect();
         let mut works: Vec<&mut dyn Work> = sides.iter_mut().map(|(_, work)| &mut **work as &mut dyn Work).collect();
         let samples = alternate_all(work, time, &mut works).await?;
-        let mut table = Table { work, sides: names.into_iter().zip(samples).collect(), aims: Vec::new() };
-        table.aims = table.judge();
+        let mut table = Table { work, sides: names.into_iter().zip(samples).collect(), targets: Vec::new() };
+        table.targets = table.check_targets();
         Ok(table)
     }
 
-    fn judge(&self) -> Vec<Aim> {
+    fn check_targets(&self) -> Vec<Target> {
         let median = |name| self.of_side(name).map_or(f64::INFINITY, |samples| samples.median().as_secs_f64());
         let rate = |name| self.of_side(name).map_or(0.0, Samples::per_second);
-        let aim = |what: &str, limit: f64, is: f64| Aim { what: format!("{what} ({is:.2})"), met: is <= limit };
+        let target = |what: &str, limit: f64, is: f64| Target { what: format!("{what} ({is:.2})"), met: is <= limit };
         match self.work {
             "get" => {
                 let best = median("etcetra").min(median("etcd-client-py")).min(median("etcd3"));
@@ -172,18 +172,18 @@ impl Table {
                 vec![
                     above("Rust", c, rust),
                     above(TOKIO_MAIN, c, median(TOKIO_MAIN)),
-                    aim("Python at most 0.6 of the best of the others", 0.6, median("Python") / best),
+                    target("Python at most 0.6 of the best of the others", 0.6, median("Python") / best),
                 ]
             }
             "gets" => {
                 let times = rate("asyncio") / rate("etcetra").max(rate("aetcd"));
-                vec![Aim {
+                vec![Target {
                     what: format!("asyncio at least 2 times the better of aetcd and etcetra ({times:.2})"),
                     met: times >= 2.0,
                 }]
             }
             "pick" => {
-                let within = |name: &'static str, nanos: f64| Aim {
+                let within = |name: &'static str, nanos: f64| Target {
                     what: format!("{name} at most {nanos} ns ({:.0} ns)", median(name) * 1e9),
                     met: median(name) * 1e9 <= nanos,
                 };
@@ -191,8 +191,8 @@ impl Table {
             }
             "event" => {
                 let times = median("etcd3") / median("Python");
-                vec![Aim {
-                    what: format!("Python at least 10 times as quick as etcd3 ({times:.1})"),
+                vec![Target {
+                    what: format!("Python at least 10 times as fast as etcd3 ({times:.1})"),
                     met: times >= 10.0,
                 }]
             }
@@ -216,7 +216,7 @@ impl Table {
         json!({
             "name": self.title(),
             "sides": self.sides.iter().map(side).collect::<Vec<_>>(),
-            "aims": self.aims.iter().map(|aim| json!({"what": aim.what, "met": aim.met})).collect::<Vec<_>>(),
+            "targets": self.targets.iter().map(|target| json!({"what": target.what, "met": target.met})).collect::<Vec<_>>(),
         })
     }
 
@@ -226,7 +226,7 @@ impl Table {
             "gets" => "32 concurrent gets (threads; tasks in Rust and asyncio)",
             "lock" => "lock + unlock",
             "pick" => "pick of a view with 1,000 instances",
-            _ => "an event of a watch: processor time of the process that receives it, and how many fill a processor",
+            _ => "a watch event: processor time of the receiving process, and events per processor second",
         }
     }
 
@@ -246,8 +246,8 @@ impl fmt::Display for Table {
             let (p50, p99) = (millis(samples.median()), millis(samples.quantile(0.99)));
             writeln!(f, "  {name:20} {p50:>8.4} {p99:>8.4} {:>8.0}/s", self.rate(samples))?;
         }
-        for aim in &self.aims {
-            writeln!(f, "  aim: {}: {}", aim.what, if aim.met { "yes" } else { "no" })?;
+        for target in &self.targets {
+            writeln!(f, "  target: {}: {}", target.what, if target.met { "yes" } else { "no" })?;
         }
         Ok(())
     }

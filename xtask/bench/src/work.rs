@@ -71,9 +71,9 @@ pub(crate) fn gets(ours: &Client) -> impl Work {
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {
-                    let began = Instant::now();
+                    let start = Instant::now();
                     kv.get(KEY).await?;
-                    took.push(began.elapsed());
+                    took.push(start.elapsed());
                 }
                 Ok(took)
             }
@@ -90,9 +90,9 @@ pub(crate) fn plain_gets(plain: &Plain) -> impl Work {
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {
-                    let began = Instant::now();
+                    let start = Instant::now();
                     kv.get(KEY, None).await?;
-                    took.push(began.elapsed());
+                    took.push(start.elapsed());
                 }
                 Ok(took)
             }
@@ -142,7 +142,7 @@ pub(crate) fn try_lock(ours: &Client) -> impl Work {
     async move |until| {
         let attempt = async || match ours.try_lock(HELD, TTL).await {
             Ok(None) => Ok(()),
-            Ok(Some(_)) => Err(anyhow!("a held lock was given to another")),
+            Ok(Some(_)) => Err(anyhow!("a held lock was acquired")),
             Err(error) => Err(error.into()),
         };
         repeat(until, attempt).await
@@ -181,11 +181,11 @@ pub(crate) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
     async move |until| {
         let mut took = Vec::new();
         while Instant::now() < until {
-            let began = Instant::now();
+            let start = Instant::now();
             for _ in 0..PICKS {
                 std::hint::black_box(pick());
             }
-            took.push(began.elapsed() / PICKS);
+            took.push(start.elapsed() / PICKS);
         }
         Ok(took)
     }

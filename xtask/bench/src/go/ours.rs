@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, EtcdSource, R
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 
-use crate::hand_over::Baton;
+use crate::hand_over::LastRelease;
 use crate::measure::Round;
 use crate::work::{TTL, VALUE, together};
 
@@ -55,9 +55,9 @@ impl Bench {
                     async move {
                         let mut took = Vec::new();
                         for _ in 0..count / CONCURRENT {
-                            let began = Instant::now();
+                            let start = Instant::now();
                             kv.get(&*key).await?;
-                            took.push(began.elapsed());
+                            took.push(start.elapsed());
                         }
                         Ok(took)
                     }
@@ -96,11 +96,11 @@ impl Bench {
             }
             "events" => {
                 let watch = self.watch.as_mut().context("no watch")?;
-                let began = Instant::now();
+                let start = Instant::now();
                 for _ in 0..count {
                     watch.next().await?;
                 }
-                Ok(vec![began.elapsed()])
+                Ok(vec![start.elapsed()])
             }
             "save_10" | "save_100" | "save_one" | "save_recorded" => self.save(operation, count).await,
             "load_10" | "load_100" => {
@@ -115,14 +115,14 @@ impl Bench {
 
     /// Measures from the start of an unlock until the next owner has the lock. Each owner queues again immediately.
     async fn hand_over(&self, count: usize) -> Round {
-        let baton = Baton::default();
+        let last_release = LastRelease::default();
         let contender = |_| {
-            let (client, baton) = (self.client.clone(), baton.clone());
+            let (client, last_release) = (self.client.clone(), last_release.clone());
             async move {
                 let mut took = Vec::new();
                 for _ in 0..count / CONTENDERS {
                     let lock = client.lock("shared", TTL).await?;
-                    took.extend(baton.passed_on());
+                    took.extend(last_release.record());
                     lock.unlock().await?;
                 }
                 Ok(took)
@@ -132,7 +132,7 @@ impl Bench {
     }
 
     async fn register_all(&mut self, count: usize) -> Round {
-        let began = Instant::now();
+        let start = Instant::now();
         let each = count / REGISTRARS;
         let mut registrars = tokio::task::JoinSet::new();
         for place in 0..REGISTRARS {
@@ -149,7 +149,7 @@ impl Bench {
         while let Some(registered) = registrars.join_next().await {
             self.registered.extend(registered??);
         }
-        Ok(vec![began.elapsed()])
+        Ok(vec![start.elapsed()])
     }
 
     async fn deregister_all(&mut self) -> Round {
@@ -212,9 +212,9 @@ fn settings(leaves: usize, version: usize, change_one: bool) -> BTreeMap<String,
 async fn times<T, E: Into<anyhow::Error>>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
     let mut took = Vec::with_capacity(count);
     for _ in 0..count {
-        let began = Instant::now();
+        let start = Instant::now();
         operation().await.map_err(Into::into)?;
-        took.push(began.elapsed());
+        took.push(start.elapsed());
     }
     Ok(took)
 }

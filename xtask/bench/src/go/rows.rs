@@ -2,14 +2,14 @@
 
 /// An operation, with its lines in the table.
 pub(super) struct Row {
-    /// The command for the players, and the name for `--rows`.
+    /// The command for the workers, and the name for `--rows`.
     pub(super) operation: &'static str,
-    /// A command for the players that runs once before the measurement.
+    /// A command for the workers that runs once before the measurement.
     pub(super) before: Option<&'static str>,
     /// How many times it runs in each round.
     pub(super) count: usize,
     pub(super) kind: Kind,
-    pub(super) lines: &'static [Figure],
+    pub(super) lines: &'static [Metric],
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,11 +23,11 @@ pub(super) enum Kind {
 }
 
 /// A line of the table.
-pub(super) struct Figure {
+pub(super) struct Metric {
     pub(super) name: &'static str,
     pub(super) unit: Unit,
     /// The targets for the ratio ours ÷ Go's: of the median and of the 99th percentile.
-    pub(super) aims: [Option<f64>; 2],
+    pub(super) targets: [Option<f64>; 2],
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,44 +39,44 @@ pub(super) enum Unit {
 }
 
 pub(super) const ROWS: &[Row] = &[
-    times("get", 600, &[aim("get", 0.95)]),
-    times("put", 300, &[aim("put", 0.95)]),
-    times("gets", 3200, &[none("get, 32 at once")]),
-    times("lock", 100, &[aim("lock + unlock", 0.35)]),
-    times("try_lock", 100, &[aim("`try_lock` of a held lock", 0.1)]),
+    times("get", 600, &[with_target("get", 0.95)]),
+    times("put", 300, &[with_target("put", 0.95)]),
+    times("gets", 3200, &[without_target("get, 32 at once")]),
+    times("lock", 100, &[with_target("lock + unlock", 0.35)]),
+    times("try_lock", 100, &[with_target("`try_lock` of a held lock", 0.1)]),
     times(
         "hand_over",
         160,
-        &[Figure { name: "hand-over among 16", unit: Unit::Milliseconds, aims: [Some(0.4), Some(0.5)] }],
+        &[Metric { name: "hand-over among 16", unit: Unit::Milliseconds, targets: [Some(0.4), Some(0.5)] }],
     ),
-    times("campaign", 100, &[aim("campaign + resign", 0.35)]),
-    times("register", 100, &[aim("register + deregister", 0.8)]),
-    times("discover", 5, &[aim("discover 10,000", 0.4)]),
+    times("campaign", 100, &[with_target("campaign + resign", 0.35)]),
+    times("register", 100, &[with_target("register + deregister", 0.8)]),
+    times("discover", 5, &[with_target("discover 10,000", 0.4)]),
     Row {
         operation: "events",
         before: Some("watch"),
         count: 2000,
         kind: Kind::Events,
         lines: &[
-            Figure { name: "watch, time per event", unit: Unit::Microseconds, aims: [None, None] },
-            Figure { name: "watch, CPU per event", unit: Unit::Microseconds, aims: [Some(0.5), None] },
+            Metric { name: "watch, time per event", unit: Unit::Microseconds, targets: [None, None] },
+            Metric { name: "watch, CPU per event", unit: Unit::Microseconds, targets: [Some(0.5), None] },
         ],
     },
-    times("save_100", 100, &[aim("save 100 values", 0.6)]),
-    times("save_recorded", 100, &[aim("save 100 values with history (Go: without)", 1.0)]),
-    times("save_10", 100, &[aim("save 10 values", 0.7)]),
-    times("save_one", 100, &[aim("save 1 changed of 100", 0.33)]),
-    Row { before: Some("save_100"), ..times("load_100", 150, &[aim("load 100 values", 0.6)]) },
-    Row { before: Some("save_10"), ..times("load_10", 300, &[aim("load 10 values", 0.85)]) },
+    times("save_100", 100, &[with_target("save 100 values", 0.6)]),
+    times("save_recorded", 100, &[with_target("save 100 values with history (Go: without)", 1.0)]),
+    times("save_10", 100, &[with_target("save 10 values", 0.7)]),
+    times("save_one", 100, &[with_target("save 1 changed of 100", 0.33)]),
+    Row { before: Some("save_100"), ..times("load_100", 150, &[with_target("load 100 values", 0.6)]) },
+    Row { before: Some("save_10"), ..times("load_10", 300, &[with_target("load 10 values", 0.85)]) },
     Row {
         operation: "registrations",
         before: None,
         count: 1,
         kind: Kind::Registrations,
         lines: &[
-            Figure { name: "10,000 registrations, time", unit: Unit::Seconds, aims: [None, None] },
-            Figure { name: "…, memory", unit: Unit::Megabytes, aims: [Some(0.25), None] },
-            Figure { name: "…, CPU in 10 s", unit: Unit::Milliseconds, aims: [Some(0.5), None] },
+            Metric { name: "10,000 registrations, time", unit: Unit::Seconds, targets: [None, None] },
+            Metric { name: "…, memory", unit: Unit::Megabytes, targets: [Some(0.25), None] },
+            Metric { name: "…, CPU in 10 s", unit: Unit::Milliseconds, targets: [Some(0.5), None] },
         ],
     },
 ];
@@ -86,14 +86,14 @@ pub(super) fn registration_rounds(rounds: usize) -> usize {
     rounds.div_ceil(6) * 2
 }
 
-const fn times(operation: &'static str, count: usize, lines: &'static [Figure]) -> Row {
+const fn times(operation: &'static str, count: usize, lines: &'static [Metric]) -> Row {
     Row { operation, before: None, count, kind: Kind::Times, lines }
 }
 
-const fn aim(name: &'static str, share: f64) -> Figure {
-    Figure { name, unit: Unit::Milliseconds, aims: [Some(share), None] }
+const fn with_target(name: &'static str, share: f64) -> Metric {
+    Metric { name, unit: Unit::Milliseconds, targets: [Some(share), None] }
 }
 
-const fn none(name: &'static str) -> Figure {
-    Figure { name, unit: Unit::Milliseconds, aims: [None, None] }
+const fn without_target(name: &'static str) -> Metric {
+    Metric { name, unit: Unit::Milliseconds, targets: [None, None] }
 }

@@ -6,17 +6,17 @@ use std::thread;
 
 use gocore_etcd_tests::Etcd;
 
-use super::rows::{Figure, Row, Unit, registration_rounds};
+use super::rows::{Metric, Row, Unit, registration_rounds};
 
 /// Formats the results for a terminal, with our targets, or for `docs/performance.md`.
 pub(super) struct Table {
-    circumstances: String,
+    environment: String,
     markdown: bool,
 }
 
 /// A line of the table, with the measurements of both sides.
 pub(super) struct Line {
-    figure: &'static Figure,
+    metric: &'static Metric,
     /// For ours and for Go's: the median and the 99th percentile of each round.
     rounds: [Vec<[f64; 2]>; 2],
     /// False if a round has so few samples that the 99th percentile would be the slowest.
@@ -24,8 +24,8 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub(super) fn new(figure: &'static Figure) -> Line {
-        Line { figure, rounds: [Vec::new(), Vec::new()], has_percentile: false }
+    pub(super) fn new(metric: &'static Metric) -> Line {
+        Line { metric, rounds: [Vec::new(), Vec::new()], has_percentile: false }
     }
 
     /// Adds the samples of one side in one round.
@@ -53,19 +53,19 @@ impl Line {
                 return [const { String::new() }; 3];
             }
             let (sides, ratio) = self.compared(which);
-            let [ours, go] = sides.map(|value| self.figure.unit.text(value));
+            let [ours, go] = sides.map(|value| self.metric.unit.text(value));
             [ours, go, format!("{ratio:.2}")]
         };
         let ([a, b, c], [d, e, f]) = (cells(0), cells(1));
         [a, b, c, d, e, f]
     }
 
-    fn aims(&self) -> String {
+    fn targets(&self) -> String {
         let mut text = String::new();
-        for (which, aim) in self.figure.aims.iter().enumerate() {
-            let Some(aim) = aim else { continue };
-            let met = if self.compared(which).1 <= *aim { "met" } else { "MISSED" };
-            let _ = write!(text, "  {} ≤ {aim} {met}", ["p50", "p99"][which]);
+        for (which, target) in self.metric.targets.iter().enumerate() {
+            let Some(target) = target else { continue };
+            let met = if self.compared(which).1 <= *target { "met" } else { "MISSED" };
+            let _ = write!(text, "  {} ≤ {target} {met}", ["p50", "p99"][which]);
         }
         text
     }
@@ -77,34 +77,34 @@ impl Table {
         let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
         let model = model.map_or("unknown", |(_, model)| model);
         let cores = thread::available_parallelism().map_or(1, usize::from);
-        let circumstances = format!(
+        let environment = format!(
             "etcd {} with fsync, one member on the same machine; {cores} cores ({model});\n\
              medians of {rounds} rounds ({} for registrations)",
             etcd.version,
             registration_rounds(rounds)
         );
-        Table { circumstances, markdown }
+        Table { environment, markdown }
     }
 
     /// What comes before the rows.
     pub(super) fn head(&self) -> String {
-        let about = &self.circumstances;
+        let about = &self.environment;
         if self.markdown {
             let head = "| operation | p50: ours | Go | ours ÷ Go | p99: ours | Go | ours ÷ Go |\n|---|---|---|---|---|---|---|\n";
             return format!("{about}:\n\n{head}");
         }
         let head = ["ours", "Go", "ours÷Go", "ours", "Go", "ours÷Go"];
-        format!("{about}\n\n{:<28}{:^33}   {:^33}\n{}", "", "p50", "p99", text_line("", head, "aims"))
+        format!("{about}\n\n{:<28}{:^33}   {:^33}\n{}", "", "p50", "p99", text_line("", head, "targets"))
     }
 
     /// An operation that was measured, and what went wrong afterwards.
     pub(super) fn row(&self, lines: &[Line], remarks: &[String]) -> String {
         let mut text = String::new();
         for line in lines {
-            let (name, cells) = (line.figure.name, line.cells());
+            let (name, cells) = (line.metric.name, line.cells());
             text += &match self.markdown {
                 true => format!("| {name} | {} |\n", cells.join(" | ")),
-                false => text_line(name, cells.each_ref().map(String::as_str), line.aims().trim_start()),
+                false => text_line(name, cells.each_ref().map(String::as_str), line.targets().trim_start()),
             };
         }
         remarks.iter().fold(text, |text, remark| text + &self.remark(remark))
@@ -121,9 +121,9 @@ impl Table {
     }
 }
 
-fn text_line(name: &str, cells: [&str; 6], aims: &str) -> String {
+fn text_line(name: &str, cells: [&str; 6], targets: &str) -> String {
     let [a, b, c, d, e, f] = cells;
-    let line = format!("{name:<28}{a:>12}{b:>12}{c:>9}   {d:>12}{e:>12}{f:>9}  {aims}");
+    let line = format!("{name:<28}{a:>12}{b:>12}{c:>9}   {d:>12}{e:>12}{f:>9}  {targets}");
     line.trim_end().to_owned() + "\n"
 }
 

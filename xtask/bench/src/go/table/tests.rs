@@ -2,7 +2,7 @@ use super::{Line, Table};
 use crate::go::rows::{Kind, ROWS};
 
 fn tables() -> [Table; 2] {
-    [false, true].map(|markdown| Table { circumstances: "here".to_owned(), markdown })
+    [false, true].map(|markdown| Table { environment: "here".to_owned(), markdown })
 }
 
 #[test]

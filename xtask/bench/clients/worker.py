@@ -1,4 +1,4 @@
-"""The benchmark process for the blocking Python client: ``player.py ENDPOINT``. The protocol is in player.c."""
+"""The benchmark process for the blocking Python client: ``worker.py ENDPOINT``. The protocol is in worker.c."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from protocol import AT_ONCE, KEY, answer, orders, prefix
+from protocol import AT_ONCE, KEY, answer, commands, prefix
 
 import gocore_etcd
 from gocore_etcd import Changes, Client, Range, Snapshot
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 PICKS = 1000
 
 
-def play(work: Callable[[], object], until: int, took: list[int]) -> None:
+def repeat(work: Callable[[], object], until: int, took: list[int]) -> None:
     """Repeat the operation until this time, and record how long each call took."""
-    began = time.perf_counter_ns()
-    while began < until:
+    start = time.perf_counter_ns()
+    while start < until:
         work()
         ended = time.perf_counter_ns()
-        took.append(ended - began)
-        began = ended
+        took.append(ended - start)
+        start = ended
 
 
 class Events:
@@ -49,19 +49,19 @@ class Events:
             if self._seen >= self._wanted:
                 self._changed.notify_all()
 
-    def began(self) -> None:
-        """Wait until the watch has begun."""
+    def wait_started(self) -> None:
+        """Wait until the watch has started."""
         with self._changed:
             self._changed.wait_for(lambda: self._watching)
 
     def took(self, wanted: int) -> int:
         """Wait for this many changes, and return the processor time used meanwhile."""
-        began = time.process_time_ns()
+        start = time.process_time_ns()
         with self._changed:
             self._wanted = wanted
             self._changed.wait_for(lambda: self._seen >= wanted)
             self._seen = 0
-        return time.process_time_ns() - began
+        return time.process_time_ns() - start
 
 
 def lock(client: Client) -> None:
@@ -72,10 +72,10 @@ def lock(client: Client) -> None:
 def picks(view: ServiceView, until: int) -> list[int]:
     """Pick instances until this time. Return the average time of each 1,000 picks."""
     took: list[int] = []
-    while (began := time.perf_counter_ns()) < until:
+    while (start := time.perf_counter_ns()) < until:
         for _ in range(PICKS):
             view.pick()
-        took.append((time.perf_counter_ns() - began) // PICKS)
+        took.append((time.perf_counter_ns() - start) // PICKS)
     return took
 
 
@@ -84,25 +84,25 @@ def main() -> None:
     with gocore_etcd.Client([sys.argv[1]]) as client:
         kv, events, view = client.kv, Events(), client.service_view("bench")
         works: dict[str, Callable[[], object]] = {"get": lambda: kv.get(KEY), "lock": lambda: lock(client)}
-        for what, number in orders():
+        for what, number in commands():
             took: list[int] = []
             until = time.perf_counter_ns() + number * 1_000_000
             if what == "watch":
                 kv.watch(Range.prefix(prefix(number)), handler=events.handle)
-                events.began()
+                events.wait_started()
             elif what == "events":
                 took = [events.took(number)]
             elif what == "pick":
                 view.wait_synced(min_instances=1000)
                 took = picks(view, time.perf_counter_ns() + number * 1_000_000)
             elif what == "gets":
-                threads = [threading.Thread(target=play, args=[works["get"], until, took]) for _ in range(AT_ONCE)]
+                threads = [threading.Thread(target=repeat, args=[works["get"], until, took]) for _ in range(AT_ONCE)]
                 for thread in threads:
                     thread.start()
                 for thread in threads:
                     thread.join()
             else:
-                play(works[what], until, took)
+                repeat(works[what], until, took)
             answer(took)
 
 

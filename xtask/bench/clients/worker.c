@@ -1,4 +1,4 @@
-/* The benchmark process in C: `player ENDPOINT`. It reads one command per line from its standard input and answers each
+/* The benchmark process in C: `worker ENDPOINT`. It reads one command per line from its standard input and answers each
  * with a JSON array of durations in nanoseconds, on one line.
  *
  *   get MS | lock MS     repeats the operation for MS milliseconds; answers how long each call took
@@ -17,7 +17,7 @@
 #include <time.h>
 
 #define AT_ONCE 32
-#define MOST 1000000
+#define MAX_SAMPLES 1000000
 #define PICKS 1000
 
 static const char KEY[] = "/bench/key";
@@ -68,14 +68,14 @@ static void lock(void)
 
 static gocore_etcd_service_view *view;
 
-static void pick_often(void)
+static void pick_batch(void)
 {
     int n;
     for (n = 0; n < PICKS; n++)
         gocore_etcd_instance_free(gocore_etcd_service_view_pick(view));
 }
 
-static void begin_view(void)
+static void open_view(void)
 {
     gocore_etcd_error *err;
     if (view != NULL)
@@ -93,22 +93,22 @@ struct round {
     size_t len;
 };
 
-static void *play(void *data)
+static void *repeat(void *data)
 {
     struct round *round = data;
-    long long began = now();
-    round->took = malloc(MOST * sizeof *round->took);
-    while (began < round->until && round->took != NULL && round->len < MOST) {
+    long long start = now();
+    round->took = malloc(MAX_SAMPLES * sizeof *round->took);
+    while (start < round->until && round->took != NULL && round->len < MAX_SAMPLES) {
         long long ended;
         round->work();
         ended = now();
-        round->took[round->len++] = ended - began;
-        began = ended;
+        round->took[round->len++] = ended - start;
+        start = ended;
     }
     return NULL;
 }
 
-static void tell(struct round *rounds, size_t len)
+static void print_times(struct round *rounds, size_t len)
 {
     const char *before = "[";
     size_t i, k;
@@ -132,32 +132,32 @@ static void together(void (*work)(void), long long until)
     for (i = 0; i < AT_ONCE; i++) {
         rounds[i].work = work;
         rounds[i].until = until;
-        if (pthread_create(&threads[i], NULL, play, &rounds[i]) != 0)
+        if (pthread_create(&threads[i], NULL, repeat, &rounds[i]) != 0)
             exit(1);
     }
     for (i = 0; i < AT_ONCE; i++)
         pthread_join(threads[i], NULL);
-    tell(rounds, AT_ONCE);
+    print_times(rounds, AT_ONCE);
 }
 
 /* What the watch has reported. */
-static pthread_mutex_t seeing = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t seen = PTHREAD_COND_INITIALIZER;
+static pthread_mutex_t events_mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t events_cond = PTHREAD_COND_INITIALIZER;
 static int watching;
 static size_t changes, wanted;
 
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 {
     (void)user_data;
-    pthread_mutex_lock(&seeing);
+    pthread_mutex_lock(&events_mutex);
     if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CHANGES)
         changes += gocore_etcd_kv_update_len(update);
     else if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_SNAPSHOT)
         watching = 1;
     /* Wake the waiting thread only once, at the end, because wake-ups are not to be measured. */
     if (changes >= wanted)
-        pthread_cond_signal(&seen);
-    pthread_mutex_unlock(&seeing);
+        pthread_cond_signal(&events_cond);
+    pthread_mutex_unlock(&events_mutex);
 }
 
 static void watch(long long number)
@@ -170,10 +170,10 @@ static void watch(long long number)
     snprintf(prefix, sizeof prefix, "/bench/events/%lld/", number);
     gocore_etcd_kv_watch(client, prefix, strlen(prefix), &options, on_update, NULL, NULL, &subscription, &err);
     check(err);
-    pthread_mutex_lock(&seeing);
+    pthread_mutex_lock(&events_mutex);
     while (!watching)
-        pthread_cond_wait(&seen, &seeing);
-    pthread_mutex_unlock(&seeing);
+        pthread_cond_wait(&events_cond, &events_mutex);
+    pthread_mutex_unlock(&events_mutex);
     /* The watch stays active until the process ends. */
     puts("[]");
     fflush(stdout);
@@ -181,14 +181,14 @@ static void watch(long long number)
 
 static void events(size_t number)
 {
-    long long began = read_clock(CLOCK_PROCESS_CPUTIME_ID);
-    pthread_mutex_lock(&seeing);
+    long long start = read_clock(CLOCK_PROCESS_CPUTIME_ID);
+    pthread_mutex_lock(&events_mutex);
     wanted = number;
     while (changes < wanted)
-        pthread_cond_wait(&seen, &seeing);
+        pthread_cond_wait(&events_cond, &events_mutex);
     changes = 0;
-    pthread_mutex_unlock(&seeing);
-    printf("[%lld]\n", read_clock(CLOCK_PROCESS_CPUTIME_ID) - began);
+    pthread_mutex_unlock(&events_mutex);
+    printf("[%lld]\n", read_clock(CLOCK_PROCESS_CPUTIME_ID) - start);
     fflush(stdout);
 }
 
@@ -218,13 +218,13 @@ int main(int argc, char **argv)
             struct round round = {NULL, 0, NULL, 0};
             size_t n;
             if (what[0] == 'p')
-                begin_view();
-            round.work = what[0] == 'l' ? lock : what[0] == 'p' ? pick_often : get;
+                open_view();
+            round.work = what[0] == 'l' ? lock : what[0] == 'p' ? pick_batch : get;
             round.until = now() + number * 1000000;
-            play(&round);
+            repeat(&round);
             for (n = 0; what[0] == 'p' && n < round.len; n++)
                 round.took[n] /= PICKS;
-            tell(&round, 1);
+            print_times(&round, 1);
         }
     }
     gocore_etcd_service_view_free(view);

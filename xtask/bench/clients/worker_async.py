@@ -1,4 +1,4 @@
-"""The benchmark process for the asyncio client: ``player_async.py ENDPOINT``. The protocol is in player.c."""
+"""The benchmark process for the asyncio client: ``worker_async.py ENDPOINT``. The protocol is in worker.c."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from protocol import AT_ONCE, KEY, answer, orders, play, prefix
+from protocol import AT_ONCE, KEY, answer, commands, prefix, repeat
 
 from gocore_etcd import Changes, Range, Snapshot, aio
 
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
 async def events(watch: Watch[WatchUpdate], wanted: int) -> int:
     """Wait for this many changes, and return the processor time used meanwhile."""
-    seen, began = 0, time.process_time_ns()
+    seen, start = 0, time.process_time_ns()
     while seen < wanted:
         update = await anext(watch)
         if isinstance(update, Changes):
             seen += len(update.changes)
-    return time.process_time_ns() - began
+    return time.process_time_ns() - start
 
 
 async def main() -> None:
@@ -37,7 +37,7 @@ async def main() -> None:
             await (await client.lock("async", ttl=60)).unlock()
 
         works: dict[str, Callable[[], Awaitable[object]]] = {"get": lambda: kv.get(KEY), "lock": lock}
-        for what, number in orders():
+        for what, number in commands():
             took: list[int] = []
             until = time.perf_counter_ns() + number * 1_000_000
             if what == "watch":
@@ -47,9 +47,9 @@ async def main() -> None:
             elif what == "events" and watch is not None:
                 took = [await events(watch, number)]
             elif what == "gets":
-                await asyncio.gather(*(play(works["get"], until, took) for _ in range(AT_ONCE)))
+                await asyncio.gather(*(repeat(works["get"], until, took) for _ in range(AT_ONCE)))
             else:
-                await play(works[what], until, took)
+                await repeat(works[what], until, took)
             answer(took)
 
 

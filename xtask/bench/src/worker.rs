@@ -1,7 +1,7 @@
-//! A player is a process that runs the measured operations, usually in another language. It reads commands from its
+//! A worker is a process that runs the measured operations, usually in another language. It reads commands from its
 //! standard input.
 //!
-//! The programs are in `xtask/bench/clients`; `player.c` describes the protocol.
+//! The programs are in `xtask/bench/clients`; `worker.c` describes the protocol.
 
 use std::fmt::Display;
 use std::io::{BufRead, BufReader, Write};
@@ -21,24 +21,24 @@ const EVENTS: usize = 2000;
 /// The number of events in one transaction.
 const EVENTS_AT_ONCE: usize = 100;
 
-pub(crate) struct Player {
+pub(crate) struct Worker {
     name: &'static str,
     child: Child,
-    orders: Option<ChildStdin>,
+    commands: Option<ChildStdin>,
     answers: BufReader<ChildStdout>,
-    /// Passes the standard error on, and returns its most telling line.
+    /// Forwards the standard error, and returns the line that explains a failure.
     errors: Option<JoinHandle<String>>,
 }
 
-impl Player {
-    pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Player> {
+impl Worker {
+    pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Worker> {
         let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let mut child = spawned.with_context(|| name.to_string())?;
-        let (orders, answers) = (child.stdin.take(), child.stdout.take());
+        let (commands, answers) = (child.stdin.take(), child.stdout.take());
         let answers = BufReader::new(answers.context("no pipe")?);
         let errors = BufReader::new(child.stderr.take().context("no pipe")?);
-        let errors = Some(thread::spawn(move || pass_on(errors)));
-        Ok(Player { name, child, orders, answers, errors })
+        let errors = Some(thread::spawn(move || forward(errors)));
+        Ok(Worker { name, child, commands, answers, errors })
     }
 
     pub(crate) fn name(&self) -> &'static str {
@@ -51,83 +51,83 @@ impl Player {
 
     /// Sends a command and waits for the answer.
     pub(crate) fn ask(&mut self, what: &str, number: usize) -> Round {
-        self.order(what, number)?;
+        self.send(what, number)?;
         self.answer()
     }
 
-    pub(crate) fn order(&mut self, what: &str, number: impl Display) -> Result<()> {
-        let Some(orders) = &mut self.orders else { bail!("{}: it was ended", self.name) };
-        writeln!(orders, "{what} {number}").with_context(|| format!("{}: {what}", self.name))
+    pub(crate) fn send(&mut self, what: &str, number: impl Display) -> Result<()> {
+        let Some(commands) = &mut self.commands else { bail!("{}: it has exited", self.name) };
+        writeln!(commands, "{what} {number}").with_context(|| format!("{}: {what}", self.name))
     }
 
     pub(crate) fn answer(&mut self) -> Round {
         let mut line = String::new();
         if self.answers.read_line(&mut line).context(self.name)? == 0 {
-            let why = self.ended();
+            let why = self.exit_reason();
             bail!("{}: {why}", self.name);
         }
         let nanos: Vec<u64> = serde_json::from_str(&line).context(self.name)?;
         Ok(nanos.into_iter().map(Duration::from_nanos).collect())
     }
 
-    /// Why the process has ended, which has closed its standard output.
-    fn ended(&mut self) -> String {
-        self.orders = None;
+    /// Why the process has exited. Called when it has closed its standard output.
+    fn exit_reason(&mut self) -> String {
+        self.commands = None;
         let status = self.child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
-        let said = self.errors.take().and_then(|errors| errors.join().ok()).unwrap_or_default();
-        format!("{said} ({status})")
+        let reason = self.errors.take().and_then(|errors| errors.join().ok()).unwrap_or_default();
+        format!("{reason} ({status})")
     }
 
     /// Repeats `get`, `gets` or `lock` in each round.
     pub(crate) fn work(&mut self, what: &'static str) -> impl Work + '_ {
         async move |until: Instant| {
-            self.order(what, until.saturating_duration_since(Instant::now()).as_millis())?;
+            self.send(what, until.saturating_duration_since(Instant::now()).as_millis())?;
             self.answer()
         }
     }
 
-    /// Measures the processor time per event, in a burst of events that `writer` writes. Each player watches its own
+    /// Measures the processor time per event, in a burst of events that `writer` writes. Each worker watches its own
     /// prefix, so that it is idle while others are measured.
     pub(crate) fn events<'a>(&'a mut self, writer: &'a Plain) -> Result<impl Work + 'a> {
-        let place = self.child.id();
-        self.order("watch", place)?;
+        let pid = self.child.id();
+        self.send("watch", pid)?;
         self.answer()?;
         Ok(async move |_| {
-            self.order("events", EVENTS)?;
-            burst(writer, place).await?;
+            self.send("events", EVENTS)?;
+            burst(writer, pid).await?;
             let took = self.answer()?;
             Ok(took.into_iter().map(|took| took / EVENTS as u32).collect())
         })
     }
 }
 
-/// Prints what the process says on its standard error. Returns the message of a panic in Go, else the last line.
-fn pass_on(errors: impl BufRead) -> String {
-    let mut told = String::new();
+/// Prints the standard error of the process. Returns the message of a panic in Go, else the last line.
+fn forward(errors: impl BufRead) -> String {
+    let mut reason = String::new();
     for line in errors.lines().map_while(Result::ok) {
         eprintln!("{line}");
-        if !told.starts_with("panic: ") && !line.trim().is_empty() {
-            told = line;
+        if !reason.starts_with("panic: ") && !line.trim().is_empty() {
+            reason = line;
         }
     }
-    told
+    reason
 }
 
-impl Drop for Player {
+impl Drop for Worker {
     fn drop(&mut self) {
-        // The process ends when its standard input is closed.
-        self.orders = None;
+        // The process exits when its standard input is closed.
+        self.commands = None;
         let _ = self.child.wait();
     }
 }
 
 /// Writes the events of one round, as fast as etcd accepts them.
-async fn burst(writer: &Plain, place: u32) -> Result<()> {
+async fn burst(writer: &Plain, pid: u32) -> Result<()> {
     let mut writes = JoinSet::new();
     for number in 0..EVENTS / EVENTS_AT_ONCE {
         let mut kv = writer.kv_client();
         let puts = (0..EVENTS_AT_ONCE)
-            .map(|event| TxnOp::put(format!("/bench/events/{place}/{}", number * EVENTS_AT_ONCE + event), VALUE, None));
+            .map(|event| TxnOp::put(format!("/bench/events/{pid}/{}", number * EVENTS_AT_ONCE + event), VALUE, None));
         let txn = Txn::new().and_then(puts.collect::<Vec<_>>());
         writes.spawn(async move { kv.txn(txn).await });
     }
