@@ -1,4 +1,4 @@
-//! `gocore-etcd check`: is this etcd reachable, healthy and right for this library?
+//! `gocore-etcd check`: is this etcd reachable, healthy and suitable for this library?
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime};
@@ -11,13 +11,13 @@ use crate::http::get;
 use crate::output::{Output, json};
 use crate::settings::{Connect, Settings};
 
-/// How often an endpoint is asked. The fastest answer counts, because the first one includes the start of a connection.
+/// How many reads each endpoint gets. The fastest counts, because the first one includes connecting.
 const READS: u32 = 5;
-/// The time in an answer has whole seconds, and the answer itself takes time.
+/// The Date header has a resolution of one second, and the response itself takes time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 /// How long the status of a member may take.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often to look whether all addresses of a name have been probed.
+/// How often to check whether all addresses of a name have been probed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The parts of the prefix that programs write to.
 const AREAS: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
@@ -102,11 +102,11 @@ fn show(report: &Report, output: Output) -> Outcome<()> {
         [it.endpoint.clone(), it.version.clone().unwrap_or_default(), latency, leader.to_owned(), clock, problems]
     })?;
     let Report { prefix, denied, .. } = report;
-    let rights = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
-    output.event(&(), |()| format!("\nRights below {prefix}: {rights}").trim_start_matches('\n').to_owned())
+    let permissions = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
+    output.event(&(), |()| format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned())
 }
 
-/// Asks one member. What is wrong with it is part of the result; only bad settings are an error.
+/// Checks one member. Its problems are part of the result; only bad settings are an error.
 async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
     let mut found = Endpoint { endpoint: endpoint.clone(), ..Endpoint::default() };
     let client = match Client::connect(settings.client_config([endpoint.clone()])?).await {
@@ -120,7 +120,7 @@ async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
     let key = client.key([".gocore", "probe"]);
     for _ in 0..READS {
         let start = Instant::now();
-        // A refusal for lack of rights is an answer too.
+        // PermissionDenied also shows that the member responds.
         if let Err(error) = client.kv().get(key.as_str()).await
             && error.kind() != ErrorKind::PermissionDenied
         {
@@ -140,7 +140,7 @@ async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
             found.problems.extend(status.errors().iter().cloned());
         }
         Ok(Err(error)) => found.problems.push(format!("its status cannot be read: {error}")),
-        Err(_) => found.problems.push("its status cannot be read: no answer".to_owned()),
+        Err(_) => found.problems.push("its status cannot be read: timed out".to_owned()),
     }
     if !settings.uses_tls(&endpoint)? {
         found.clock_offset_s = clock_offset(&endpoint).await;
@@ -170,20 +170,20 @@ async fn examine_addresses(client: &Client, found: &mut Endpoint) {
     }
 }
 
-/// How far the clock of this machine is ahead, from the date in an HTTP answer. None if the member does not serve HTTP
-/// there.
+/// How far the clock of this machine is ahead, from the date in an HTTP response. None if the member does not serve
+/// HTTP there.
 async fn clock_offset(endpoint: &str) -> Option<f64> {
     let uri = format!("http://{}/version", endpoint.trim_start_matches("http://").trim_end_matches('/'));
     let response = get(uri.parse().ok()?).await.ok()?;
     let theirs = httpdate::parse_http_date(response.headers().get(http::header::DATE)?.to_str().ok()?).ok()?;
-    // The date is cut to seconds, so on average it is half a second old.
+    // The date is truncated to seconds, so on average it is half a second old.
     let theirs = theirs + Duration::from_millis(500);
     let ours = SystemTime::now();
     Some(ours.duration_since(theirs).map_or_else(|error| -error.duration().as_secs_f64(), |ahead| ahead.as_secs_f64()))
 }
 
-/// What the user may not do below the prefix. etcd checks the rights for a transaction also if its condition does not
-/// hold, so nothing is written.
+/// What the user may not do below the prefix. etcd checks the permissions for a transaction also if its condition does
+/// not hold, so nothing is written.
 async fn denied(client: &Client) -> Outcome<Vec<String>> {
     let mut denied = Vec::new();
     let everything = client.below([]).limit(1).keys_only();

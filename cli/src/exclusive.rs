@@ -16,10 +16,10 @@ use crate::supervisor::{Held, Supervisor, Verdict};
 /// After the timeout of a lock, how long etcd gets to show that it is available.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long etcd is waited for, how long a lock is held without renewals, and how the command ends.
+/// The flags for the TTL, the grace period and waiting for etcd.
 #[derive(Args)]
 pub(crate) struct Times {
-    /// How long after a crash or a lost network others can go on [default: 30s for a lock, 15s for an election]
+    /// How long others must wait after a crash or a network failure [default: 30s for a lock, 15s for an election]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     ttl: Option<Duration>,
     /// How long the command gets between SIGTERM and SIGKILL, at most half of the TTL [default: a third of the TTL]
@@ -35,11 +35,11 @@ pub(crate) struct Times {
 impl Times {
     pub(crate) fn ttl(&self, default: Duration) -> Duration {
         let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default);
-        // etcd counts whole seconds.
+        // TTLs in etcd are integer seconds.
         Duration::from_secs((ttl.as_secs() + u64::from(ttl.subsec_nanos() > 0)).max(1))
     }
 
-    /// When `timeout` is over. Waiting for etcd counts, an ordinary connect does not.
+    /// When `timeout` expires. Waiting for etcd counts, an ordinary connect does not.
     fn deadline(&self, timeout: Option<Duration>) -> Option<Instant> {
         let start = if self.wait_for_etcd { self.started_at } else { Instant::now() };
         start.checked_add(timeout.filter(|timeout| !timeout.is_zero())?)
@@ -62,7 +62,7 @@ impl Times {
     }
 }
 
-/// Run a command while holding a lock, and end it if the lock is lost
+/// Run a command while holding a lock, and terminate it if the lock is lost
 #[derive(Args)]
 #[command(
     after_help = "The command gets the fencing token in $GOCORE_ETCD_LOCK_TOKEN. Its exit code is passed on.\n\n\
@@ -73,7 +73,7 @@ pub(crate) struct LockArguments {
     name: String,
     #[command(flatten)]
     times: Times,
-    /// How long to wait for the lock; 0 for a single try [default: no limit]
+    /// How long to wait for the lock; 0 for a single try [default: no timeout]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     timeout: Option<Duration>,
     /// Hold the lock as a reader, together with other readers
@@ -87,10 +87,10 @@ pub(crate) struct LockArguments {
     command: Vec<OsString>,
 }
 
-/// Run a command while leading an election, again whenever the leadership comes back
+/// Run a command while leading an election, again whenever the leadership is regained
 #[derive(Args)]
 #[command(
-    after_help = "The command gets the fencing token in $GOCORE_ETCD_LEADER_TOKEN. When it ends by itself, its exit \
+    after_help = "The command gets the fencing token in $GOCORE_ETCD_LEADER_TOKEN. When it exits by itself, its exit \
                         code is passed on.\n\nExample: gocore-etcd lead scheduler --id 10.0.0.7:8080 -- ./scheduler"
 )]
 pub(crate) struct LeadArguments {
@@ -136,7 +136,7 @@ impl LockArguments {
             let mut waits_for_etcd = self.times.wait_for_etcd;
             loop {
                 match client.lock_with(name, ttl, options).await {
-                    // The place in the queue is lost once etcd was away for longer than the TTL. It may still be away.
+                    // The place in the queue is lost if etcd is unavailable for longer than the TTL. It may still be.
                     Err(error) if error.kind() == ErrorKind::Lost || waits_for_etcd && error.is_retryable() => {
                         waits_for_etcd = true;
                         say(&format!("trying again: {error}"));
@@ -149,7 +149,7 @@ impl LockArguments {
         let Some((deadline, limit)) = self.times.deadline(self.timeout).zip(self.timeout) else { return wait.await };
         match timeout_at(deadline, wait).await {
             Ok(result) => result,
-            Err(_) if is_available(client).await => Err(taken(format!(", also after {limit:?}"))),
+            Err(_) if is_available(client).await => Err(taken(format!(", even after {limit:?}"))),
             Err(_) => {
                 let why = format!("the lock {name} was not acquired within {limit:?}: etcd does not answer");
                 Err(Failure::new(failure::UNAVAILABLE, why))
@@ -168,7 +168,7 @@ pub(crate) fn lock_lost(client: &Client, name: &str, lock: &Lock) -> Failure {
     Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(client, lock.loss_reason())))
 }
 
-/// Whether etcd answers a read. A refusal is an answer too.
+/// Whether etcd answers a read. An error such as PermissionDenied counts too.
 async fn is_available(client: &Client) -> bool {
     match timeout(PROBE_TIMEOUT, client.kv().get(client.key([".gocore", "probe"]))).await {
         Ok(Err(error)) => !matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded),
@@ -208,7 +208,7 @@ impl LeadArguments {
             let verdict = supervisor.run(program, &leadership).await?;
             let Verdict::Lost { is_stopping } = verdict else { return Ok(verdict.exit_code()) };
             let why = format!(
-                "the leadership of {name} was lost, so the command was ended: {}",
+                "the leadership of {name} was lost, so the command was terminated: {}",
                 why(client, leadership.loss_reason())
             );
             if is_stopping {

@@ -1,4 +1,4 @@
-//! How this program ends when something goes wrong: one line on standard error, and an exit code.
+//! How this program exits when something goes wrong: one line on standard error, and an exit code.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
@@ -11,22 +11,22 @@ use crate::escape::escape;
 pub(crate) const USAGE: u8 = 64;
 /// Data in etcd or in a file cannot be read.
 pub(crate) const MALFORMED: u8 = 65;
-/// What was asked for does not exist.
+/// The requested item does not exist.
 pub(crate) const NOT_FOUND: u8 = 66;
 /// etcd cannot be reached.
 pub(crate) const UNAVAILABLE: u8 = 69;
 /// Any other error.
 pub(crate) const OTHER: u8 = 70;
-/// Somebody else has it: a lock, an id, or a newer document.
+/// Another client holds the lock or the id, or has saved a newer document.
 pub(crate) const TAKEN: u8 = 75;
-/// The lock or leadership was lost, and the command was ended.
+/// The lock or leadership was lost, and the command was terminated.
 pub(crate) const LOST: u8 = 76;
-/// The user, the password or the user's rights are wrong.
+/// The user, the password or the user's permissions are wrong.
 pub(crate) const DENIED: u8 = 77;
 
 pub(crate) type Outcome<T> = Result<T, Failure>;
 
-/// An exit code, and why.
+/// An exit code with its message.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) code: u8,
@@ -71,7 +71,7 @@ pub(crate) fn code_of(status: ExitStatus) -> u8 {
 /// Prints one line on standard error.
 pub(crate) fn say(line: &str) {
     use std::io::Write;
-    // Nobody can be told that standard error is closed.
+    // If standard error is closed, there is nowhere to report that.
     let _ = writeln!(std::io::stderr(), "gocore-etcd: {}", escape(line));
 }
 

@@ -16,7 +16,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-/// How long [`get`] waits for an answer.
+/// How long [`get`] waits for a response.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The certificates that a server must be signed by.
@@ -43,8 +43,8 @@ impl Tls {
 
 /// [`request`] without TLS, and with a timeout.
 pub(crate) async fn get(uri: Uri) -> Result<Response<()>, String> {
-    let answer = tokio::time::timeout(TIMEOUT, request(&uri, None)).await;
-    answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}")))
+    let response = tokio::time::timeout(TIMEOUT, request(&uri, None)).await;
+    response.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}")))
 }
 
 /// Connects to the host and port of a URL.
@@ -53,11 +53,11 @@ pub(crate) async fn connect(uri: &Uri) -> Result<TcpStream, String> {
     TcpStream::connect((host(uri), port)).await.map_err(describe)
 }
 
-/// Sends a GET request, and returns the answer without its body. A user and password in the URL are sent as basic
+/// Sends a GET request, and returns the response without its body. A user and password in the URL are sent as basic
 /// authentication.
 ///
 /// # Errors
-/// Why there was no answer.
+/// Why there was no response.
 pub(crate) async fn request(uri: &Uri, tls: Option<&Tls>) -> Result<Response<()>, String> {
     let stream = connect(uri).await?;
     let Some(Tls(connector)) = tls else { return exchange(stream, uri).await };

@@ -47,7 +47,7 @@ pub(crate) struct OnceArguments {
 
 fn due_time(text: &str) -> Result<SystemTime, String> {
     match text.parse() {
-        Ok(seconds) => UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or_else(|| "is too late".to_owned()),
+        Ok(seconds) => UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or_else(|| "is out of range".to_owned()),
         Err(_) => {
             humantime::parse_rfc3339(text).map_err(|error| format!("{error}, write it as in 2026-05-01T03:00:00Z"))
         }

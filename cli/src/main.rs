@@ -2,9 +2,9 @@
 //!
 //! # Layout
 //! - `settings`: the connection, from flags and etcdctl's variables
-//! - `failure`: the exit codes, and the one line that says what went wrong; `output`: tables and JSON
+//! - `failure`: the exit codes, and error messages; `output`: tables and JSON
 //! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
-//! - `guardian`: runs a command and ends all its processes, also if this program is killed
+//! - `guardian`: runs a command and terminates all its processes, also if this program is killed
 //! - the other modules: one command each
 
 mod check;
@@ -41,9 +41,9 @@ use crate::output::Output;
 use crate::settings::{Connect, Settings};
 use crate::supervisor::Supervisor;
 
-/// How long to wait for etcd at the end.
-const CLOSE: Duration = Duration::from_secs(5);
-const CLOSE_AFTER_ERROR: Duration = Duration::from_secs(1);
+/// How long to wait for etcd when the client is closed.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT_AFTER_ERROR: Duration = Duration::from_secs(1);
 
 /// Locks, elections, services and configuration in etcd.
 #[derive(Parser)]
@@ -51,7 +51,7 @@ const CLOSE_AFTER_ERROR: Duration = Duration::from_secs(1);
     name = "gocore-etcd",
     version,
     after_help = "Exit codes: 64 wrong usage, 65 malformed data, 66 not found, 69 etcd cannot be reached, 70 another error, \
-                  75 taken by somebody else, 76 lock lost, 77 no rights; 126, 127 and 128 + signal as in a shell.\n\n\
+                  75 held by another client, 76 lock lost, 77 permission denied; 126, 127 and 128 + signal as in a shell.\n\n\
                   Example: gocore-etcd --endpoints 127.0.0.1:2379 locks"
 )]
 struct Arguments {
@@ -80,7 +80,8 @@ enum Command {
     Leader(leader::Arguments),
     Jobs(jobs::JobsArguments),
     Config(config::Arguments),
-    /// Check the endpoints, versions, latency, clocks, and rights below the prefix; exit code 1 if something is wrong
+    /// Check the endpoints, versions, latency, clocks, and permissions below the prefix; exit code 1 if something is
+    /// wrong
     #[command(after_help = "Example: gocore-etcd check")]
     Check,
     TestServer(test_server::Arguments),
@@ -174,8 +175,8 @@ fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitC
     })
 }
 
-/// Runs a command that starts a program and holds something in etcd for it. Closes the client at the end, which releases
-/// what is left.
+/// Runs a command that starts a program and holds something in etcd for it. Closes the client at the end, which
+/// releases what is left.
 fn guarded(
     settings: &Settings,
     connect: Connect,
@@ -188,9 +189,9 @@ fn guarded(
         let client = supervisor.limit(Box::pin(settings.connect(connect))).await?;
         let result = work(&client, &mut supervisor).await;
         supervisor.finish().await;
-        // After an error, such as a lock that was lost while etcd is away, there is probably nothing to release.
-        let limit = if result.is_ok() { CLOSE } else { CLOSE_AFTER_ERROR };
-        // A signal does not end this early, because others would then wait for the TTL.
+        // After an error, such as a lock that was lost while etcd is unavailable, there is probably nothing to release.
+        let limit = if result.is_ok() { CLOSE_TIMEOUT } else { CLOSE_TIMEOUT_AFTER_ERROR };
+        // A signal does not interrupt this, because others would then wait for the TTL.
         if let (Ok(_), Err(error)) = (&result, client.close_within(limit).await) {
             Failure::from(error).report();
         }

@@ -48,13 +48,13 @@ pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Outcome<()> {
     json_text(&text)
 }
 
-/// Prints a JSON text on one line.
+/// Prints a JSON string on one line.
 pub(crate) fn json_text(text: &str) -> Outcome<()> {
     print(&(escape_json(text) + "\n"))
 }
 
-/// Prints text that the user has asked for, over several lines. A terminal gets no control characters; a file or another
-/// program gets exactly the text.
+/// Prints text that the user has asked for, over several lines. A terminal gets no control characters; a file or
+/// another program gets exactly the text.
 pub(crate) fn text(text: &str) -> Outcome<()> {
     if !io::stdout().is_terminal() {
         return print(text);
@@ -62,8 +62,8 @@ pub(crate) fn text(text: &str) -> Outcome<()> {
     print(&text.split_inclusive('\n').map(|line| escape(line.trim_end_matches('\n')) + "\n").collect::<String>())
 }
 
-/// Writes text to standard output. If its reader has ended, as in `gocore-etcd locks | head -1`, this program ends
-/// silently, with the exit code of a program that SIGPIPE ended.
+/// Writes text to standard output. If its reader has exited, as in `gocore-etcd locks | head -1`, this program exits
+/// silently, with the exit code of a program that SIGPIPE terminated.
 pub(crate) fn print(text: &str) -> Outcome<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).map_err(|error| match error.kind() {

@@ -34,7 +34,7 @@ pub(crate) struct Arguments {
     metadata: Vec<(String, String)>,
     #[command(flatten)]
     checks: Checks,
-    /// How long after a crash or a lost network others still see the instance
+    /// How long after a crash or a network failure others still see the instance
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "15s")]
     ttl: Duration,
     /// How long processes that the command leaves behind get between SIGTERM and SIGKILL
@@ -75,7 +75,7 @@ impl Arguments {
         let id = instance.id.clone();
         let options = RegisterOptions::default();
         let registration = if let Some(check) = self.checks.health_check()? {
-            // What etcd refuses or does not answer is tried again in the background, so the command goes on.
+            // A registration that fails is retried in the background, so the command keeps running.
             checks::show_log();
             client.register_checked_in_background(instance, self.ttl, options, check)?
         } else {
@@ -83,7 +83,7 @@ impl Arguments {
                 true => client.register_in_background(instance, self.ttl, options)?,
                 false => supervisor.limit(register(client, instance, self.ttl, self.wait_for_etcd)).await?,
             };
-            tokio::spawn(tell_conflict(registration.changes(), id));
+            tokio::spawn(report_conflict(registration.changes(), id));
             registration
         };
         let program = Program { command: self.command, ..Program::default() };
@@ -109,8 +109,8 @@ async fn register(client: &Client, instance: Descriptor, ttl: Duration, wait_for
     }
 }
 
-/// Says when another program takes over the id.
-async fn tell_conflict(mut changes: gocore_etcd_core::RegistrationChanges, id: String) {
+/// Reports when another program takes over the id.
+async fn report_conflict(mut changes: gocore_etcd_core::RegistrationChanges, id: String) {
     while let Some(state) = changes.next().await {
         if state == RegistrationState::Conflict {
             say(&format!("{id} was registered by another program, which now has this id"));

@@ -1,4 +1,5 @@
-//! How etcd is reached: flags first, then etcdctl's variables, so that a shell that is set up for etcdctl needs no more.
+//! How etcd is reached: flags first, then etcdctl's variables, so that a shell that is set up for etcdctl needs no
+//! more.
 
 use std::env;
 use std::path::PathBuf;
@@ -13,7 +14,7 @@ use crate::failure::{self, Failure, Outcome, say};
 /// The pause before etcd is tried again.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Variables of etcdctl that would change how it connects, and that have no equal here.
+/// Variables of etcdctl that would change how it connects, and that have no equivalent here.
 const UNSUPPORTED: [&str; 4] = [
     "ETCDCTL_INSECURE_SKIP_TLS_VERIFY",
     "ETCDCTL_DISCOVERY_SRV",
@@ -26,7 +27,7 @@ const UNSUPPORTED: [&str; 4] = [
 pub(crate) enum Connect {
     /// An error, after the dial timeout.
     Now,
-    /// Further tries, until the deadline if there is one.
+    /// Retries, until the deadline if there is one.
     Wait(Option<Instant>),
     /// The client connects in the background.
     Lazy,
@@ -38,7 +39,7 @@ pub(crate) struct Settings {
     /// The members of the cluster, separated by commas; may be repeated [$ETCDCTL_ENDPOINTS, else 127.0.0.1:2379]
     #[arg(long, global = true, value_name = "HOST:PORT")]
     endpoints: Vec<String>,
-    /// The authorities that etcd's certificate is checked against [$ETCDCTL_CACERT]
+    /// The CA certificates that etcd's certificate is checked against [$ETCDCTL_CACERT]
     #[arg(long, global = true, value_name = "FILE")]
     cacert: Option<PathBuf>,
     /// The client certificate [$ETCDCTL_CERT]

@@ -1,4 +1,4 @@
-//! The signals that end this program or are passed on to its command.
+//! The signals that terminate this program or are passed on to its command.
 
 use std::future::poll_fn;
 use std::mem::MaybeUninit;
@@ -49,7 +49,7 @@ impl Signals {
         .await
     }
 
-    /// Ends `work` at a signal, with the exit code of a program that the signal has ended.
+    /// Cancels `work` at a signal, with the exit code of a program that the signal has terminated.
     pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
         tokio::select! {
             biased;
@@ -59,13 +59,13 @@ impl Signals {
     }
 }
 
-/// The silent end after a signal.
+/// The exit after a signal, without a message.
 pub(crate) fn ended_by(signal: i32) -> Failure {
     Failure::new(128 + signal as u8, "")
 }
 
-/// After Ctrl-C, ends this program by SIGINT, because a shell goes on with its script after an exit code. Otherwise returns
-/// the exit code, also that of a command which has handled SIGINT and exited in its own way.
+/// After Ctrl-C, terminates this program by SIGINT, because a shell continues its script after a normal exit. Otherwise
+/// returns the exit code, also that of a command which has handled SIGINT and exited in its own way.
 pub(crate) fn end_if_interrupted(code: ExitCode) -> ExitCode {
     let is_not_handled = [128 + libc::SIGINT as u8, failure::LOST].map(ExitCode::from).contains(&code);
     if is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed) {

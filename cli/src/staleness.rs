@@ -20,7 +20,9 @@ pub(crate) async fn report(client: &Client) -> Infallible {
         tokio::time::sleep(INTERVAL).await;
         let age = client.status().watches.iter().filter_map(|watch| watch.age_seconds).fold(0.0, f64::max);
         if age > MAX_AGE && !is_reported {
-            say(&format!("the watch is behind: no news from etcd for {age:.0} s, so the output may be out of date"));
+            say(&format!(
+                "the watch is behind: no response from etcd for {age:.0} s, so the output may be out of date"
+            ));
             is_reported = true;
         } else if age == 0.0 && std::mem::take(&mut is_reported) {
             say("the watch is current again");

@@ -1,7 +1,7 @@
 //! Calls a gRPC service through tonic's balanced channel, while its instances start, exit and are killed.
 //!
-//! Run with `cargo run --bin grpc_client [ENDPOINT]...` (default: 127.0.0.1:2379), and start some `grpc_server`. It exits
-//! when the last instance is gone.
+//! Run with `cargo run --bin grpc_client [ENDPOINT]...` (default: 127.0.0.1:2379), and start some `grpc_server`. It
+//! exits when the last instance is gone.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -49,8 +49,8 @@ impl Endpoints {
         *known = alive;
     }
 
-    /// Follows the view. It also polls every second, because an instance that was started again is no change of the view
-    /// while it is still listed.
+    /// Follows the view. It also polls every second, because an instance that was started again is no change of the
+    /// view while it is still listed.
     async fn follow(self: Arc<Self>) {
         let mut changes = self.view.changes();
         loop {
@@ -69,7 +69,8 @@ async fn call(service: &mut HealthClient<Channel>, endpoints: &Endpoints) -> Res
         attempts += 1;
         match service.check(HealthCheckRequest::default()).await {
             Ok(_) => return Ok(()),
-            // Only calls that may be repeated should be. Statuses of a lost connection have many codes, but always a source.
+            // Only calls that may be repeated should be. Statuses of a lost connection have many codes, but always a
+            // source.
             Err(status) if is_lost(&status) && attempts < 3 => endpoints.refresh().await,
             Err(status) => return Err(status),
         }

@@ -1,7 +1,8 @@
 //! A gRPC service whose instances register themselves. `grpc_client` calls them.
 //!
-//! Run it several times with `cargo run --bin grpc_server [ENDPOINT]...` (default: 127.0.0.1:2379). At SIGTERM or Ctrl-C
-//! it finishes the calls in progress and exits. The service is gRPC's standard health service, which needs no generated code.
+//! Run it several times with `cargo run --bin grpc_server [ENDPOINT]...` (default: 127.0.0.1:2379). At SIGTERM or
+//! Ctrl-C it finishes the calls in progress and exits. The service is gRPC's standard health service, which needs no
+//! generated code.
 
 use std::error::Error;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What `gocore-etcd` and the guardian tell each other: one JSON value a line.
+//! The messages between `gocore-etcd` and the guardian: one JSON value a line.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -19,14 +19,14 @@ pub(crate) struct Program {
 
 /// What the guardian shall do. Times are those of [`plan::now`](super::plan::now).
 #[derive(Debug, Deserialize, Serialize)]
-pub(super) enum Order {
+pub(super) enum Request {
     Start { program: Program, held_until: Option<u64> },
     HeldUntil(u64),
     Signal(i32),
     Kill,
 }
 
-/// The answers to [`Order::Start`].
+/// The responses to [`Request::Start`].
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Report {
     /// The command has exited. `Ended` follows.

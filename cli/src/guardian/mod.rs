@@ -1,23 +1,23 @@
-//! Runs a command so that all its processes end with the lock that they need, whatever happens to this program.
+//! Runs a command so that all its processes are terminated when its lock is lost, whatever happens to this program.
 //!
 //! # Processes
 //! ```text
-//! gocore-etcd            holds the lock, tells the guardian until when
+//! gocore-etcd            holds the lock, sends the guardian its deadline
 //! ├─ guardian            a fork; starts the command, signals and kills its processes
 //! │  └─ the command
 //! │     └─ …
 //! └─ witness             a fork; shows which signals were sent to the whole process group
 //! ```
-//! The guardian needs no runtime and no network. It knows until when the lock is held, so it kills the processes in time
-//! even if `gocore-etcd` was killed, was stopped with Ctrl-Z, or hangs. The other way round, `gocore-etcd` kills the
-//! processes if the guardian was killed.
+//! The guardian needs no runtime and no network. It knows until when the lock is held, so it kills the processes in
+//! time even if `gocore-etcd` was killed, was stopped with Ctrl-Z, or hangs. The other way round, `gocore-etcd` kills
+//! the processes if the guardian was killed.
 //!
-//! On Linux, both are subreapers (`PR_SET_CHILD_SUBREAPER`): a process whose parent has ended becomes their child. So
+//! On Linux, both are subreapers (`PR_SET_CHILD_SUBREAPER`): a process whose parent has exited becomes their child. So
 //! daemons are found too, which have left the session and process group of the command.
 //!
-//! The command stays in the process group of `gocore-etcd`, so that it can read from the terminal, and Ctrl-C and Ctrl-Z
-//! reach it. The guardian leaves this group. So a signal that reaches the witness and not the guardian was sent to the
-//! group, and a command that is still in the group must not get it again.
+//! The command stays in the process group of `gocore-etcd`, so that it can read from the terminal, and Ctrl-C and
+//! Ctrl-Z reach it. The guardian leaves this group. So a signal that reaches the witness and not the guardian was sent
+//! to the group, and a command that is still in the group must not get it again.
 
 mod message;
 mod plan;
@@ -39,19 +39,19 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 
 pub(crate) use self::message::Program;
-use self::message::{Order, Report};
+use self::message::{Report, Request};
 use self::witness::Witness;
 use crate::failure::{self, Failure, Outcome};
 
 /// The files that this program opens before it forks get the lowest free numbers, which are below this one.
 const MAX_OWN_FD: RawFd = 1024;
 
-/// How the guardian ends processes.
+/// How the guardian terminates processes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Options {
     /// The time between SIGTERM and SIGKILL.
     pub(crate) grace: Duration,
-    /// A directory that is removed when everything has ended.
+    /// A directory that is removed when all processes have exited.
     pub(crate) remove: Option<PathBuf>,
 }
 
@@ -62,11 +62,11 @@ pub(crate) struct Forked(UnixStream);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub(crate) status: ExitStatus,
-    /// Whether the guardian ended it, because the lock was lost or about to end.
+    /// Whether the guardian terminated it, because the lock was lost or about to expire.
     pub(crate) lost: bool,
 }
 
-/// What has become of a command.
+/// The progress of a command.
 #[derive(Debug)]
 pub(crate) enum Progress {
     /// The command has exited. Other processes of it may be left.
@@ -96,36 +96,36 @@ impl Forked {
     /// Connects to the guardian. Must be called within the runtime.
     pub(crate) fn connect(self) -> Outcome<Guardian> {
         let connected = self.0.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.0));
-        let (reports, orders) = connected.map_err(|error| failed(&error))?.into_split();
-        Ok(Guardian { reports: BufReader::new(reports).lines(), orders })
+        let (reports, requests) = connected.map_err(|error| failed(&error))?.into_split();
+        Ok(Guardian { reports: BufReader::new(reports).lines(), requests })
     }
 }
 
-/// A connected guardian. When this value is dropped, it kills all processes and ends.
+/// A connected guardian. When this value is dropped, it kills all processes and exits.
 pub(crate) struct Guardian {
     reports: Lines<BufReader<OwnedReadHalf>>,
-    orders: OwnedWriteHalf,
+    requests: OwnedWriteHalf,
 }
 
 impl Guardian {
     /// Starts a command. There must be none that still runs.
     pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> Outcome<()> {
-        self.order(&Order::Start { program, held_until: held_for.map(plan::after) }).await
+        self.request(&Request::Start { program, held_until: held_for.map(plan::after) }).await
     }
 
-    /// Tells for how long the lock is held if it is not renewed.
+    /// Sends for how long the lock is held if it is not renewed.
     pub(crate) async fn held_for(&mut self, remaining: Duration) -> Outcome<()> {
-        self.order(&Order::HeldUntil(plan::after(remaining))).await
+        self.request(&Request::HeldUntil(plan::after(remaining))).await
     }
 
     /// Passes a signal on to the command, unless it has received it already.
     pub(crate) async fn signal(&mut self, signal: i32) -> Outcome<()> {
-        self.order(&Order::Signal(signal)).await
+        self.request(&Request::Signal(signal)).await
     }
 
     /// Kills all processes.
     pub(crate) async fn kill(&mut self) -> Outcome<()> {
-        self.order(&Order::Kill).await
+        self.request(&Request::Kill).await
     }
 
     /// Waits for the next report on the command.
@@ -136,7 +136,8 @@ impl Guardian {
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn progress(&mut self) -> Outcome<Progress> {
-        // An error is the end too: the connection is reset if the guardian was killed before it had read all orders.
+        // An error also means an exit: the connection is reset if the guardian was killed before it had read all
+        // requests.
         let line = self.reports.next_line().await.ok().flatten();
         let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(died()) };
         match report {
@@ -152,16 +153,16 @@ impl Guardian {
         Ok(())
     }
 
-    /// Kills what still runs, and waits until the guardian has removed its directory and ended.
+    /// Kills what still runs, and waits until the guardian has removed its directory and exited.
     pub(crate) async fn finish(mut self) {
-        drop(self.orders);
+        drop(self.requests);
         while let Ok(Some(_)) = self.reports.next_line().await {}
     }
 
-    async fn order(&mut self, order: &Order) -> Outcome<()> {
-        let mut line = serde_json::to_vec(order).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
+    async fn request(&mut self, request: &Request) -> Outcome<()> {
+        let mut line = serde_json::to_vec(request).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
         line.push(b'\n');
-        self.orders.write_all(&line).await.map_err(|_| died())
+        self.requests.write_all(&line).await.map_err(|_| died())
     }
 }
 

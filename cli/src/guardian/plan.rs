@@ -3,8 +3,9 @@
 use std::mem::MaybeUninit;
 use std::time::Duration;
 
-/// How long processes that the command has left behind may go on, for example a `tee` that still writes the last lines.
-const LEFT_BEHIND: Duration = Duration::from_secs(1);
+/// How long processes that the command has left behind may keep running, for example a `tee` that still writes the last
+/// lines.
+const ORPHAN_GRACE: Duration = Duration::from_secs(1);
 
 /// What is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,13 +22,13 @@ pub(super) enum Step {
 #[derive(Debug)]
 pub(super) struct Plan {
     grace: u64,
-    /// When the lock ends. Without a lock, never.
+    /// When the lock expires. Without a lock, never.
     held_until: u64,
     terminate_at: u64,
     kill_at: u64,
     is_terminated: bool,
     command_has_ended: bool,
-    /// Whether the command was ended because of its lock.
+    /// Whether the command was terminated because of its lock.
     pub(super) lost: bool,
 }
 
@@ -48,17 +49,17 @@ impl Plan {
         plan
     }
 
-    /// The lock was renewed. This changes nothing any more once the processes were told to end.
+    /// The lock was renewed. This has no effect once the processes have got SIGTERM.
     pub(super) fn hold_until(&mut self, until: u64) {
         if !self.is_terminated {
             self.held_until = until;
         }
     }
 
-    /// The command itself has ended. What it has left behind must follow.
+    /// The command itself has exited. Schedules the termination of its remaining processes.
     pub(super) fn command_ended(&mut self, now: u64) {
         self.command_has_ended = true;
-        self.terminate_at = self.terminate_at.min(now.saturating_add(nanos(LEFT_BEHIND)));
+        self.terminate_at = self.terminate_at.min(now.saturating_add(nanos(ORPHAN_GRACE)));
     }
 
     /// The lock is lost, or nobody holds it any more.

@@ -1,4 +1,4 @@
-//! Decides who gets a signal that is passed on. It does no I/O; the time is a parameter.
+//! Decides which processes get a signal that is passed on. It does no I/O; the time is a parameter.
 //!
 //! The command should get each signal once. In doubt it gets it twice, which is better than never.
 
@@ -54,7 +54,8 @@ impl Relay {
         self.sent_by_pid.insert(signal);
     }
 
-    /// Whether the command lacks the signal that the guardian has received at that time. Then it is sent to `gocore-etcd`.
+    /// Whether the command lacks the signal that the guardian has received at that time. Then it is sent to
+    /// `gocore-etcd`.
     pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
         self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL.as_nanos() as u64) < received_at)
     }

@@ -11,7 +11,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use super::message::{Order, Report};
+use super::message::{Report, Request};
 use super::plan::{self, Plan, Step};
 use super::relay::{Group, Relay, SAME_SIGNAL, Target};
 use super::spawn::Spawner;
@@ -20,17 +20,17 @@ use super::{Options, tree};
 use crate::signals::{PASSED_ON, block_all, set_of};
 
 /// Timers stop while the machine is suspended, so the clock is compared at least this often.
-const LONGEST_WAIT: Duration = Duration::from_secs(1);
+const MAX_WAIT: Duration = Duration::from_secs(1);
 
 enum Event {
-    Order(Order),
-    /// `gocore-etcd` has ended, or wants no more.
+    Request(Request),
+    /// `gocore-etcd` has exited or closed the connection.
     Closed,
     /// This process has received a signal.
     Signal(i32),
     /// [`SAME_SIGNAL`] has passed since this signal was received at this time.
     SignalSettled(i32, u64),
-    /// A process has ended, with this status.
+    /// A process has exited, with this status.
     Ended(i32, i32),
     /// No process is left.
     NoneLeft,
@@ -47,7 +47,7 @@ struct Running {
     kill_again: Duration,
 }
 
-/// Obeys the orders until the connection is closed.
+/// Handles requests until the connection is closed.
 pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> ! {
     let mask = block_all();
     super::close_ours(&[socket.as_raw_fd(), witness.0.as_raw_fd()]);
@@ -57,14 +57,14 @@ pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> !
     unsafe { libc::signal(libc::SIGCHLD, libc::SIG_DFL) };
     let _ = tree::adopt_orphans();
     let (events, inbox) = mpsc::channel();
-    let served = socket.try_clone().map(|orders| {
+    let served = socket.try_clone().map(|requests| {
         let reader = events.clone();
-        thread::spawn(move || read(orders, &reader));
+        thread::spawn(move || read(requests, &reader));
         if spawner.group.is_some() {
             let receiver = events.clone();
             thread::spawn(move || receive_signals(&receiver));
         }
-        obey(&inbox, &events, &socket, &options, &spawner);
+        handle_requests(&inbox, &events, &socket, &options, &spawner);
     });
     if let Some(directory) = &options.remove {
         let _ = fs::remove_dir_all(directory);
@@ -89,17 +89,17 @@ fn receive_signals(events: &Sender<Event>) {
     }
 }
 
-fn read(orders: UnixStream, events: &Sender<Event>) {
-    for line in BufReader::new(orders).lines().map_while(Result::ok) {
-        let Ok(order) = serde_json::from_str(&line) else { break };
-        if events.send(Event::Order(order)).is_err() {
+fn read(requests: UnixStream, events: &Sender<Event>) {
+    for line in BufReader::new(requests).lines().map_while(Result::ok) {
+        let Ok(request) = serde_json::from_str(&line) else { break };
+        if events.send(Event::Request(request)).is_err() {
             return;
         }
     }
     let _ = events.send(Event::Closed);
 }
 
-fn obey(
+fn handle_requests(
     inbox: &Receiver<Event>,
     events: &Sender<Event>,
     mut socket: &UnixStream,
@@ -110,21 +110,22 @@ fn obey(
     let mut running: Option<Running> = None;
     let mut is_closed = false;
     let mut report = |report: &Report| {
-        // If nobody listens any more, `Event::Closed` comes too.
+        // If the peer is gone, `Event::Closed` comes too.
         let _ = serde_json::to_vec(report).map(|line| socket.write_all(&[line, vec![b'\n']].concat()));
     };
     while running.is_some() || !is_closed {
-        let wait = running.as_mut().map_or(LONGEST_WAIT, act);
+        let wait = running.as_mut().map_or(MAX_WAIT, act);
         let event = match inbox.recv_timeout(wait) {
             Ok(event) => event,
             Err(RecvTimeoutError::Timeout) => continue,
             Err(RecvTimeoutError::Disconnected) => return,
         };
         match (event, running.as_mut()) {
-            (Event::Order(Order::Start { program, held_until }), _) => match spawner.start(&program) {
+            (Event::Request(Request::Start { program, held_until }), _) => match spawner.start(&program) {
                 Ok(pid) => {
                     let plan = Plan::new(options.grace, held_until);
-                    running = Some(Running { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_PAUSE });
+                    running =
+                        Some(Running { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_BACKOFF });
                     let reaper = events.clone();
                     thread::spawn(move || reap(&reaper));
                 }
@@ -146,9 +147,9 @@ fn obey(
                 running.plan.command_ended(plan::now());
                 report(&Report::Exited);
             }
-            (Event::Order(Order::HeldUntil(until)), Some(running)) => running.plan.hold_until(until),
-            (Event::Order(Order::Kill), Some(running)) => running.plan.kill(plan::now()),
-            (Event::Order(Order::Signal(signal)), Some(running)) if running.pid != 0 => {
+            (Event::Request(Request::HeldUntil(until)), Some(running)) => running.plan.hold_until(until),
+            (Event::Request(Request::Kill), Some(running)) => running.plan.kill(plan::now()),
+            (Event::Request(Request::Signal(signal)), Some(running)) if running.pid != 0 => {
                 pass_on(signal, running.pid, spawner, &mut relay);
             }
             (Event::Signal(signal), _) => relay.received(signal),
@@ -167,19 +168,19 @@ fn act(running: &mut Running) -> Duration {
         match running.plan.next(plan::now()) {
             Step::Terminate => {
                 tree::signal_all(libc::SIGTERM);
-                // A stopped process cannot end in order.
+                // A stopped process cannot handle SIGTERM.
                 tree::signal_all(libc::SIGCONT);
             }
             Step::Kill => {
                 let killed = tree::signal_all(libc::SIGKILL);
                 // Others may have been started meanwhile. If there are none, only processes of another user are left.
                 let is_same = killed == running.killed;
-                running.kill_again = if is_same { running.kill_again * 2 } else { tree::FIRST_PAUSE }.min(LONGEST_WAIT);
+                running.kill_again = if is_same { running.kill_again * 2 } else { tree::FIRST_BACKOFF }.min(MAX_WAIT);
                 running.killed = killed;
                 return running.kill_again;
             }
             Step::Wait(until) => {
-                return Duration::from_nanos(until.saturating_sub(plan::now())).min(LONGEST_WAIT);
+                return Duration::from_nanos(until.saturating_sub(plan::now())).min(MAX_WAIT);
             }
         }
     }

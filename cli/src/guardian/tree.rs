@@ -5,11 +5,10 @@ use std::io;
 use std::thread;
 use std::time::Duration;
 
-/// The first pause before looking for processes that were started while the others were killed. Each further pause is
-/// twice as long.
-pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(2);
+/// The first delay before looking for processes that were started while the others were killed. It doubles each time.
+pub(super) const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 /// How often to try. After that, only processes of another user are left, which cannot be killed.
-const TRIES: u32 = 10;
+const MAX_ATTEMPTS: u32 = 10;
 /// No process has a higher id (`PID_MAX_LIMIT` of Linux).
 const MAX_PID: i32 = 1 << 22;
 /// How many process ids after our own are tried first.
@@ -19,7 +18,7 @@ const NEAR_PIDS: i32 = 1 << 16;
 #[cfg(test)]
 pub(super) static CHILDREN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
-/// Makes this process the parent of every process below it whose own parent has ended.
+/// Makes this process the parent of every process below it whose own parent has exited.
 pub(super) fn adopt_orphans() -> io::Result<()> {
     #[cfg(target_os = "linux")]
     // SAFETY: plain system call.
@@ -29,7 +28,7 @@ pub(super) fn adopt_orphans() -> io::Result<()> {
     Ok(())
 }
 
-/// Sends a signal to all processes below this one. Those that have ended in the meantime, or that run as another user,
+/// Sends a signal to all processes below this one. Those that have exited in the meantime, or that run as another user,
 /// do not get it. Returns all of them.
 pub(super) fn signal_all(signal: i32) -> Vec<i32> {
     let found = descendants();
@@ -43,16 +42,16 @@ pub(super) fn send(pid: i32, signal: i32) {
     unsafe { libc::kill(pid, signal) };
 }
 
-/// Kills all processes below this one, and waits until they have ended, but not for long.
+/// Kills all processes below this one, and waits for a short time until they have exited.
 pub(super) fn kill_all() {
-    for tried in 0..TRIES {
+    for tried in 0..MAX_ATTEMPTS {
         signal_all(libc::SIGKILL);
         // SAFETY: plain system call; no status is wanted.
         while unsafe { libc::waitpid(-1, std::ptr::null_mut(), libc::WNOHANG) } > 0 {}
         if descendants().is_empty() {
             return;
         }
-        thread::sleep(FIRST_PAUSE * 2_u32.pow(tried));
+        thread::sleep(FIRST_BACKOFF * 2_u32.pow(tried));
     }
 }
 

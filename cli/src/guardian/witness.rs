@@ -1,4 +1,5 @@
-//! A process that shows whether a signal was sent to the whole process group, as Ctrl-C is. The kernel does not say so.
+//! A process that shows whether a signal was sent to the whole process group, as Ctrl-C is. The kernel does not report
+//! that.
 //!
 //! The witness is in the group and blocks all signals, so such a signal stays pending there. It reads the number of a
 //! signal, takes that signal, and answers whether it was pending.
@@ -12,7 +13,7 @@ use std::time::Duration;
 use crate::signals::{PASSED_ON, block_all, set_of};
 
 /// A witness that was stopped must not delay the guardian for longer.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The guardian's connection to the witness.
 pub(super) struct Witness(pub(super) UnixStream);
@@ -21,11 +22,11 @@ impl Witness {
     /// This end, and the one for [`serve`].
     pub(super) fn pair() -> io::Result<(Self, UnixStream)> {
         let (ours, theirs) = UnixStream::pair()?;
-        ours.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        ours.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         Ok((Self(ours), theirs))
     }
 
-    /// Whether the witness has received the signal since the last question. False if it does not answer.
+    /// Whether the witness has received the signal since the last query. False if it does not answer.
     /// Async-signal-safe.
     pub(super) fn take(&self, signal: i32) -> bool {
         let (fd, mut byte) = (self.0.as_raw_fd(), signal as u8);
@@ -34,7 +35,7 @@ impl Witness {
             let is_answered = libc::send(fd, (&raw const byte).cast(), 1, libc::MSG_NOSIGNAL) == 1
                 && libc::recv(fd, (&raw mut byte).cast(), 1, 0) == 1;
             if !is_answered {
-                // A late answer must not count for a later question.
+                // A late response must not count for a later query.
                 libc::shutdown(fd, libc::SHUT_WR);
             }
             is_answered && byte == 1

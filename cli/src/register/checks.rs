@@ -1,5 +1,5 @@
-//! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what their
-//! results mean.
+//! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what
+//! their results mean.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -146,8 +146,8 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// Prints each change of the check, and why the instance cannot be registered. With `--verbose`, the whole log is printed
-/// already, and this has no effect.
+/// Prints each change of the check, and why the instance cannot be registered. With `--verbose`, the whole log is
+/// printed already, and this has no effect.
 pub(super) fn show_log() {
     let fields = debug_fn(|line, field, value| match field.name() {
         "message" => write!(line, "gocore-etcd: {value:?}"),

@@ -18,7 +18,8 @@ use crate::signals::Signals;
 
 /// How long a withdrawal may delay a signal.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
-/// The guardian gets the deadline several times between two renewals, so that it never takes a renewed lock for an overdue one.
+/// The guardian gets the deadline several times between two renewals, so that it never takes a renewed lock for an
+/// overdue one.
 const UPDATES_PER_TTL: u32 = 12;
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -29,7 +30,7 @@ pub(crate) trait Held {
         None
     }
 
-    /// Ends when the command must be killed.
+    /// Returns when the command must be killed.
     async fn lost(&self) {
         pending().await
     }
@@ -53,7 +54,7 @@ impl Supervisor {
         Ok(Self { guardian: forked.connect()?, signals })
     }
 
-    /// Waits for `work` while no command runs. A signal ends it with the failure that ends this program.
+    /// Waits for `work` while no command runs. A signal cancels it and returns a failure with the signal's exit code.
     pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
         self.signals.limit(work).await
     }
@@ -64,7 +65,7 @@ impl Supervisor {
     /// The command could not be started, or the guardian was killed.
     ///
     /// # Cancel safety
-    /// The command goes on until [`Supervisor::finish`].
+    /// The command keeps running until [`Supervisor::finish`].
     pub(crate) async fn run(&mut self, program: Program, held: &impl Held) -> Outcome<Verdict> {
         let Self { guardian, signals } = self;
         guardian.start(program, held.remaining()).await?;
@@ -108,7 +109,7 @@ impl Supervisor {
         }
     }
 
-    /// Kills what still runs, and waits for the guardian. Signals do not end this program afterwards either.
+    /// Kills what still runs, and waits for the guardian. Signals do not terminate this program afterwards either.
     pub(crate) async fn finish(self) {
         self.guardian.finish().await;
     }

@@ -1,4 +1,4 @@
-//! Decides what happens between the start of a command and its end: events in, actions out, no I/O.
+//! Decides what happens between the start of a command and its exit: events in, actions out, no I/O.
 
 use std::process::{ExitCode, ExitStatus};
 

@@ -1,4 +1,4 @@
-//! `gocore-etcd check`, and what a user without rights sees.
+//! `gocore-etcd check`, and what a user without permissions sees.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ async fn endpoints_of_a_cluster_without_the_majority_are_named_with_its_id() {
 }
 
 #[tokio::test]
-async fn missing_rights_are_named_and_a_wrong_password_is_77() {
+async fn missing_permissions_are_named_and_a_wrong_password_is_77() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let auth = server.auth().unwrap();
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint());
@@ -52,7 +52,7 @@ async fn missing_rights_are_named_and_a_wrong_password_is_77() {
     let instance = ["api", "one", "10.0.0.1:80", "--prefix", "/go-core-2", "--", "echo", "started"];
     let denied = shell.run(&[&["register"][..], &instance].concat()).await;
     assert_eq!((denied.code, denied.out.as_str(), denied.err.lines().count()), (77, "", 1), "{denied:?}");
-    // A command that runs already goes on.
+    // A command that has started keeps running.
     let version = format!("http://{}/version", server.address());
     let script = "trap 'exit 3' TERM; sleep 1000 & wait";
     let instance =
@@ -61,7 +61,7 @@ async fn missing_rights_are_named_and_a_wrong_password_is_77() {
     let message = job.message().await;
     assert!(message.contains("trying again: "), "{message:?}");
     Job::signal(job.pid(), libc::SIGTERM);
-    assert_eq!(job.ended().await.code(), Some(3));
+    assert_eq!(job.exited().await.code(), Some(3));
     let wrong = shell.set("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
     assert!(parsed(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");

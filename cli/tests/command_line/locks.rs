@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Lock, Range};
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 
 use crate::shell::{Job, Shell, children};
 
-/// Starts a daemon that has left the session, says so, and waits. The daemon keeps standard output open.
+/// Starts a daemon that has left the session, prints `ready`, and waits. The daemon keeps standard output open.
 const WITH_DAEMON: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &) ; echo ready; sleep 1000 & wait";
 
 async fn waiting_for_lock(shell: &Shell) -> usize {
@@ -26,7 +26,7 @@ fn exists(pid: i32) -> bool {
 }
 
 #[tokio::test]
-async fn the_command_has_the_token_and_gives_its_exit_code() {
+async fn the_command_has_the_token_and_its_exit_code_is_passed_on() {
     let shell = Shell::open().await.set("MINE", "passed");
     let script = "echo $GOCORE_ETCD_LOCK_TOKEN $MINE; cat; exit 7";
     let finished = shell.run(&["lock", "a", "--", "sh", "-c", script]).await;
@@ -38,7 +38,7 @@ async fn the_command_has_the_token_and_gives_its_exit_code() {
 }
 
 #[tokio::test]
-async fn a_taken_lock_is_75_after_the_time_limit() {
+async fn a_taken_lock_is_75_after_the_timeout() {
     let shell = Shell::open().await;
     let _held = shell.client.lock("a", Duration::from_secs(10)).await.unwrap();
     for limit in ["0", "200ms"] {
@@ -57,30 +57,30 @@ async fn daemons_end_with_the_command_and_before_the_lock() {
     let daemon = job.line().await.parse().unwrap();
     let _next = next_owner(&shell).await;
     assert!(!exists(daemon), "the daemon runs while the next owner has the lock");
-    assert_eq!(job.ended().await.code(), Some(0));
+    assert_eq!(job.exited().await.code(), Some(0));
 }
 
 #[tokio::test]
-async fn all_processes_end_when_the_key_is_deleted() {
+async fn all_processes_are_killed_when_the_key_is_deleted() {
     let shell = Shell::open().await;
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", WITH_DAEMON]);
     assert_eq!(job.line().await, "ready");
     shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
-    assert_eq!(job.silence().await, "", "SIGKILL, not SIGTERM");
-    assert_eq!(job.ended().await.code(), Some(76));
+    assert_eq!(job.remaining_output().await, "", "SIGKILL, not SIGTERM");
+    assert_eq!(job.exited().await.code(), Some(76));
 }
 
 #[tokio::test]
-async fn all_processes_end_when_gocore_etcd_or_its_guardian_is_killed() {
+async fn all_processes_are_killed_when_gocore_etcd_or_its_guardian_is_killed() {
     let shell = Shell::open().await;
-    // Two locks, because the first one stays until its TTL is over.
+    // Two locks, because the first one stays until its TTL expires.
     for (lock, kill_guardian) in [("a", false), ("b", true)] {
         let mut job = shell.start(&["lock", lock, "--", "sh", "-c", WITH_DAEMON]);
         assert_eq!(job.line().await, "ready");
         let pid = job.pid();
         Job::signal(if kill_guardian { children(pid)[0] } else { pid }, libc::SIGKILL);
-        job.silence().await;
-        assert_eq!(job.ended().await.code(), kill_guardian.then_some(70));
+        job.remaining_output().await;
+        assert_eq!(job.exited().await.code(), kill_guardian.then_some(70));
     }
 }
 
@@ -94,21 +94,21 @@ async fn a_stopped_gocore_etcd_does_not_keep_its_command_longer_than_its_lock() 
     let _next = next_owner(&shell).await;
     assert!(!exists(command), "the command exists while the next owner has the lock");
     Job::signal(job.pid(), libc::SIGCONT);
-    assert_eq!(job.ended().await.code(), Some(76));
+    assert_eq!(job.exited().await.code(), Some(76));
 }
 
 #[tokio::test]
-async fn without_renewals_the_command_is_asked_to_end_before_the_lock_ends() {
+async fn without_renewals_the_command_gets_sigterm_before_the_lock_expires() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let mut job = shell.start(&["lock", "a", "--ttl", "4", "--grace", "2", "--", "sh", "-c", WITH_DAEMON]);
     assert_eq!(job.line().await, "ready");
     proxy.black_hole();
-    assert_eq!(job.silence().await, "asked\n");
-    assert_eq!(job.ended().await.code(), Some(76));
+    assert_eq!(job.remaining_output().await, "asked\n");
+    assert_eq!(job.exited().await.code(), Some(76));
 }
 
 #[tokio::test]
-async fn signals_are_passed_on_once_and_the_lock_waits_for_the_end() {
+async fn signals_are_passed_on_once_and_the_lock_waits_for_the_exit() {
     let shell = Shell::open().await;
     let script = "trap 'echo got' USR1; trap 'echo end; exit 3' TERM; sleep 1000 & echo ready; while :; do wait; done";
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", script]);
@@ -118,17 +118,17 @@ async fn signals_are_passed_on_once_and_the_lock_waits_for_the_end() {
     assert_eq!(job.line().await, "got");
     // If it were passed on too, the command would get it before this.
     Job::signal(job.pid(), libc::SIGTERM);
-    assert_eq!(job.silence().await, "end\n");
-    assert_eq!(job.ended().await.code(), Some(3));
+    assert_eq!(job.remaining_output().await, "end\n");
+    assert_eq!(job.exited().await.code(), Some(3));
     assert_eq!(waiting_for_lock(&shell).await, 0);
 }
 
 #[tokio::test]
-async fn a_signal_after_the_end_of_the_command_does_not_stop_the_release() {
+async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
     let command: i32 = job.line().await.parse().unwrap();
-    // So that it finds the end of the command and the signal at the same time.
+    // So that it finds the exit of the command and the signal at the same time.
     Job::signal(job.pid(), libc::SIGSTOP);
     Job::signal(command, libc::SIGKILL);
     let ended = async || (!exists(command)).then_some(());
@@ -139,12 +139,12 @@ async fn a_signal_after_the_end_of_the_command_does_not_stop_the_release() {
     let early = tokio::time::timeout(Duration::from_millis(500), job.child.wait()).await;
     assert!(early.is_err(), "it waits for etcd: {early:?}");
     proxy.pass();
-    assert_eq!(job.ended().await.code(), Some(128 + 9));
+    assert_eq!(job.exited().await.code(), Some(128 + 9));
     assert_eq!(waiting_for_lock(&shell).await, 0);
 }
 
 #[tokio::test]
-async fn waiting_goes_on_after_an_outage_that_is_longer_than_the_ttl() {
+async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     let (shell, proxy) = Shell::with_own_server().await.set("ETCDCTL_COMMAND_TIMEOUT", "3s").behind_proxy();
     // An owner without a watch.
     let owner = shell.client.key(["locks", "a", "1"]);
@@ -162,7 +162,7 @@ async fn waiting_goes_on_after_an_outage_that_is_longer_than_the_ttl() {
     proxy.pass();
     shell.client.kv().delete(&*owner).await.unwrap();
     assert_eq!(job.line().await, "started");
-    assert_eq!(job.ended().await.code(), Some(0));
+    assert_eq!(job.exited().await.code(), Some(0));
 }
 
 #[tokio::test]
@@ -173,13 +173,13 @@ async fn a_signal_while_waiting_leaves_the_queue() {
     let queued = async || (waiting_for_lock(&shell).await == 2).then_some(());
     eventually(SOON, "it waits", queued).await;
     Job::signal(job.pid(), libc::SIGTERM);
-    assert_eq!(job.silence().await, "");
-    assert_eq!(job.ended().await.code(), Some(128 + 15));
+    assert_eq!(job.remaining_output().await, "");
+    assert_eq!(job.exited().await.code(), Some(128 + 15));
     assert_eq!(waiting_for_lock(&shell).await, 1);
 }
 
 #[tokio::test]
-async fn a_leader_starts_again_when_its_leadership_comes_back() {
+async fn a_leader_starts_again_when_its_leadership_is_regained() {
     let shell = Shell::open().await;
     let script = "echo $GOCORE_ETCD_LEADER_TOKEN; exec sleep 1000";
     let mut job = shell.start(&["lead", "boss", "--id", "me", "--", "sh", "-c", script]);
@@ -188,7 +188,7 @@ async fn a_leader_starts_again_when_its_leadership_comes_back() {
     shell.client.kv().delete(shell.client.below(["elections"])).await.unwrap();
     assert!(job.line().await.parse::<i64>().unwrap() > first);
     Job::signal(job.pid(), libc::SIGTERM);
-    job.silence().await;
-    assert_eq!(job.ended().await.code(), Some(128 + 15));
+    job.remaining_output().await;
+    assert_eq!(job.exited().await.code(), Some(128 + 15));
     assert_eq!(shell.client.leader("boss").await.unwrap(), None);
 }

@@ -31,13 +31,13 @@ async fn services_and_their_instances_are_listed_and_followed() {
 }
 
 #[tokio::test]
-async fn locks_tells_who_holds_and_who_waits_and_on_which_host() {
+async fn locks_shows_who_holds_and_who_waits_and_on_which_host() {
     let shell = Shell::open().await;
     let held = shell.client.lock("jobs/a", TTL).await.unwrap();
     let waiting = shell.client.clone();
     let waits = tokio::spawn(async move { waiting.lock("jobs/a", TTL).await });
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-    let locks = gocore_etcd_tests::eventually(gocore_etcd_tests::story::SOON, "two contenders", async || {
+    let locks = gocore_etcd_tests::eventually(gocore_etcd_tests::fixtures::SOON, "two contenders", async || {
         let locks = parsed(&shell.run(&["locks", "--json"]).await.out);
         (locks.as_array()?.len() == 2).then_some(locks)
     });
@@ -52,7 +52,7 @@ async fn locks_tells_who_holds_and_who_waits_and_on_which_host() {
 }
 
 #[tokio::test]
-async fn without_locks_it_says_where_it_has_looked() {
+async fn without_locks_it_names_the_prefix() {
     let shell = Shell::open().await;
     let ran = shell.run(&["locks"]).await;
     assert_eq!(ran.err, format!("gocore-etcd: no locks below {}\n", shell.client.key(["locks"])));
@@ -97,7 +97,7 @@ async fn what_others_wrote_never_controls_the_terminal() {
 }
 
 #[tokio::test]
-async fn a_watch_says_when_it_is_behind_and_when_it_is_current_again() {
+async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let mut watch = shell.start(&["leader", "boss", "--watch"]);
     assert_eq!(watch.line().await, "nobody leads");

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use gocore_etcd_tests::documents::blocks_of;
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 
 use crate::shell::{Job, Shell};
 
@@ -20,9 +20,9 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     let file = folder.path().join("billing.service");
     fs::write(&file, &unit).unwrap();
     if let Ok(checked) = Command::new("systemd-analyze").arg("verify").arg(&file).output() {
-        let said = String::from_utf8_lossy(&checked.stderr).into_owned();
+        let stderr = String::from_utf8_lossy(&checked.stderr).into_owned();
         // It may also report faults in units of this machine.
-        assert!(!said.contains("billing.service"), "{said}");
+        assert!(!stderr.contains("billing.service"), "{stderr}");
     }
 
     let command = unit.lines().find_map(|line| line.strip_prefix("ExecStart=")).expect("a command");
@@ -43,7 +43,7 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
             Job::signal(job.pid(), libc::SIGTERM);
         }
     }
-    let code = job.ended().await.code().expect("an exit code");
+    let code = job.exited().await.code().expect("an exit code");
     assert!(unit.contains(&format!("SuccessExitStatus={code}\n")), "{code}");
 }
 

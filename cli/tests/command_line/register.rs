@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -16,7 +16,7 @@ async fn until_registered(shell: &Shell, wanted: usize) {
 }
 
 #[tokio::test]
-async fn an_instance_is_registered_until_its_command_ends() {
+async fn an_instance_is_registered_until_its_command_exits() {
     let shell = Shell::open().await;
     let script = "trap 'exit 3' TERM; echo ready; sleep 1000 & wait";
     let arguments = ["register", "api", "one", "10.0.0.1:80", "--metadata", "zone=a", "--", "sh", "-c", script];
@@ -25,19 +25,19 @@ async fn an_instance_is_registered_until_its_command_ends() {
     until_registered(&shell, 1).await;
     assert_eq!(shell.client.discover("api").await.unwrap().instances[0].metadata["zone"], "a");
     Job::signal(job.pid(), libc::SIGTERM);
-    assert_eq!(job.ended().await.code(), Some(3));
+    assert_eq!(job.exited().await.code(), Some(3));
     until_registered(&shell, 0).await;
 }
 
 #[tokio::test]
-async fn a_crashed_command_is_deregistered_before_its_other_processes_have_ended() {
+async fn a_crashed_command_is_deregistered_before_its_other_processes_have_exited() {
     let shell = Shell::open().await;
     let script = "trap '' TERM; sleep 1000 & echo $!; exit 1";
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--grace", "1h", "--", "sh", "-c", script]);
     let left_behind = job.line().await.parse().unwrap();
     until_registered(&shell, 0).await;
     Job::signal(left_behind, libc::SIGKILL);
-    assert_eq!(job.ended().await.code(), Some(1));
+    assert_eq!(job.exited().await.code(), Some(1));
 }
 
 #[tokio::test]
@@ -77,12 +77,12 @@ async fn a_checked_command_gets_signals_while_etcd_does_not_answer() {
     proxy.hold_requests();
     let _ = stream.read(&mut [0; 1024]).await;
     stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await.unwrap();
-    // The connection is closed once the answer was read, and then the instance is being registered.
+    // The connection is closed once the response was read, and then the instance is being registered.
     let _ = stream.read(&mut [0; 1024]).await;
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.line().await, "asked");
     proxy.pass();
-    assert_eq!(job.ended().await.code(), Some(3));
+    assert_eq!(job.exited().await.code(), Some(3));
     until_registered(&shell, 0).await;
 }
 

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdout, Command};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-/// The server that all tests share. The last of them ends it.
+/// The server that all tests share. The last of them stops it.
 static SERVER: Mutex<Weak<Server>> = Mutex::const_new(Weak::new());
 static PREFIXES: AtomicU32 = AtomicU32::new(0);
 
@@ -80,10 +80,10 @@ impl Shell {
         command
     }
 
-    /// Runs `gocore-etcd` until it ends.
+    /// Runs `gocore-etcd` until it exits.
     pub(crate) async fn run(&self, arguments: &[&str]) -> Finished {
         let output = timeout(SOON, self.command(arguments).output()).await;
-        let output = output.unwrap_or_else(|_| panic!("{arguments:?} does not end")).expect("it starts");
+        let output = output.unwrap_or_else(|_| panic!("{arguments:?} does not exit")).expect("it starts");
         Finished {
             code: output.status.code().expect("an exit code"),
             out: String::from_utf8(output.stdout).expect("UTF-8"),
@@ -152,14 +152,14 @@ impl Job {
     }
 
     /// Waits until no process is left that could still print something, and returns the rest of the output.
-    pub(crate) async fn silence(&mut self) -> String {
+    pub(crate) async fn remaining_output(&mut self) -> String {
         let mut rest = String::new();
-        timeout(SOON, self.out.read_to_string(&mut rest)).await.expect("all processes end").expect("UTF-8");
+        timeout(SOON, self.out.read_to_string(&mut rest)).await.expect("all processes exit").expect("UTF-8");
         rest
     }
 
-    pub(crate) async fn ended(&mut self) -> ExitStatus {
-        timeout(SOON, self.child.wait()).await.expect("it ends").expect("a status")
+    pub(crate) async fn exited(&mut self) -> ExitStatus {
+        timeout(SOON, self.child.wait()).await.expect("it exits").expect("a status")
     }
 
     /// Sends a signal to the process, or to the group if `pid` is negative.

@@ -1,10 +1,10 @@
-//! A command ends when it is told to, however the signal is sent and wherever `gocore-etcd` runs.
+//! Signals reach the command, however the signal is sent and wherever `gocore-etcd` runs.
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 
 use crate::shell::{Job, Shell, children};
 
@@ -30,13 +30,13 @@ async fn ctrl_c_reaches_a_command_with_its_own_process_group() {
         let mut job = shell.start(&[&["lock", "a", "--"], wrapper, &script].concat());
         assert_eq!(job.line().await, "ready");
         Job::signal(-job.pid(), libc::SIGINT);
-        assert_eq!(job.silence().await, "", "{wrapper:?}");
-        job.ended().await;
+        assert_eq!(job.remaining_output().await, "", "{wrapper:?}");
+        job.exited().await;
     }
 }
 
 #[tokio::test]
-async fn after_ctrl_c_the_program_ends_by_sigint_unless_the_command_has_handled_it() {
+async fn after_ctrl_c_the_program_terminates_by_sigint_unless_the_command_has_handled_it() {
     let shell = Shell::open().await;
     let handled = "trap 'exit 3' INT; echo ready; while :; do sleep 0.1; done";
     for command in [&["lock", "a"][..], &["lead", "a", "--id", "me"], &["register", "api", "one", "10.0.0.1:80"]] {
@@ -44,7 +44,7 @@ async fn after_ctrl_c_the_program_ends_by_sigint_unless_the_command_has_handled_
             let mut job = shell.start(&[command, &["--", "sh", "-c", script]].concat());
             assert_eq!(job.line().await, "ready");
             Job::signal(-job.pid(), libc::SIGINT);
-            let status = job.ended().await;
+            let status = job.exited().await;
             assert_eq!((status.signal(), status.code()), wanted, "{command:?}");
             assert_eq!(shell.client.kv().list(shell.client.below([])).await.unwrap().kvs, [], "all is released first");
         }
@@ -65,7 +65,7 @@ async fn a_signal_for_each_process_of_the_program_reaches_the_command() {
                 // SAFETY: plain system call. The process may have exited, after an earlier one of these signals.
                 unsafe { libc::kill(processes[*process], signal) };
             }
-            assert_eq!(job.ended().await.code(), Some(128 + signal), "{order:?}");
+            assert_eq!(job.exited().await.code(), Some(128 + signal), "{order:?}");
         }
     }
 }
@@ -80,11 +80,11 @@ async fn a_leader_that_loses_while_it_shuts_down_does_not_start_again() {
     assert_eq!(job.line().await, "asked");
     shell.client.kv().delete(shell.client.below(["elections"])).await.unwrap();
     assert_eq!(job.line().await, "");
-    assert_eq!(job.ended().await.code(), Some(76));
+    assert_eq!(job.exited().await.code(), Some(76));
 }
 
 #[tokio::test]
-async fn a_lost_lock_ends_all_processes_without_a_usable_proc() {
+async fn a_lost_lock_kills_all_processes_without_a_usable_proc() {
     let shell = Shell::open().await;
     let hidden = ["unshare", "-rm", "sh", "-c", r#"mount -t tmpfs none /proc && exec "$@""#, "sh"];
     // The second has the /proc of another PID namespace.
@@ -93,13 +93,13 @@ async fn a_lost_lock_ends_all_processes_without_a_usable_proc() {
         let mut job = shell.start_in(wrapper, &["lock", "a", "--", "sh", "-c", script]);
         assert_eq!(job.line().await, "ready");
         shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
-        job.silence().await;
-        assert_eq!(job.ended().await.code(), Some(76), "{wrapper:?}");
+        job.remaining_output().await;
+        assert_eq!(job.exited().await.code(), Some(76), "{wrapper:?}");
     }
 }
 
 #[tokio::test]
-async fn as_process_1_it_ends_at_signals() {
+async fn as_process_1_it_exits_at_signals() {
     if !can_run(&CONTAINER) {
         return;
     }
@@ -109,7 +109,7 @@ async fn as_process_1_it_ends_at_signals() {
             let mut job = shell.start_in(&CONTAINER, arguments);
             job.line().await;
             Job::signal(children(job.pid())[0], signal);
-            assert_eq!(job.ended().await.code(), Some(128 + signal), "{arguments:?}");
+            assert_eq!(job.exited().await.code(), Some(128 + signal), "{arguments:?}");
         }
     }
 }

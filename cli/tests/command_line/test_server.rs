@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Stdio;
 
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 use gocore_etcd_tests::{Etcd, eventually};
 
 use crate::shell::{Job, Shell};
@@ -32,7 +32,7 @@ async fn a_command_has_a_server_of_its_own() {
 }
 
 #[tokio::test]
-async fn a_server_ends_with_standard_input_or_with_gocore_etcd() {
+async fn a_server_exits_with_standard_input_or_with_gocore_etcd() {
     let folder = tempfile::tempdir().unwrap();
     let shell = with_etcd(&folder).await;
     for is_killed in [false, true] {
@@ -48,8 +48,8 @@ async fn a_server_ends_with_standard_input_or_with_gocore_etcd() {
         } else {
             drop(input);
         }
-        job.silence().await;
-        assert_eq!(job.ended().await.code(), (!is_killed).then_some(0));
+        job.remaining_output().await;
+        assert_eq!(job.exited().await.code(), (!is_killed).then_some(0));
         until_removed(&folder).await;
         let refused = tokio::net::TcpStream::connect(address).await;
         assert!(refused.is_err(), "etcd has ended");
@@ -57,7 +57,7 @@ async fn a_server_ends_with_standard_input_or_with_gocore_etcd() {
 }
 
 #[tokio::test]
-async fn without_an_etcd_it_says_how_to_get_one() {
+async fn without_an_etcd_it_explains_how_to_get_one() {
     let shell = Shell::open().await.set("ETCD_BIN", "").set("PATH", "/nowhere");
     let finished = shell.run(&["test-server", "--", "true"]).await;
     assert_eq!((finished.code, finished.err.lines().count()), (127, 1), "{finished:?}");

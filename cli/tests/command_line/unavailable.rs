@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::story::SOON;
+use gocore_etcd_tests::fixtures::SOON;
 use serde_json::Value;
 
 use crate::shell::{Job, Shell};
@@ -27,13 +27,13 @@ async fn commands_wait_for_an_etcd_that_starts_later() {
     }
     let mut stopped = jobs.pop().unwrap();
     Job::signal(stopped.pid(), libc::SIGTERM);
-    assert_eq!(stopped.ended().await.code(), Some(128 + 15));
+    assert_eq!(stopped.exited().await.code(), Some(128 + 15));
     let late = shell.run(&["lock", "c", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
     assert_eq!((late.code, late.out.as_str()), (69, ""), "{late:?}");
     proxy.pass();
     for job in &mut jobs {
         assert_eq!(job.line().await, "started");
-        assert_eq!(job.ended().await.code(), Some(0));
+        assert_eq!(job.exited().await.code(), Some(0));
     }
 }
 
@@ -56,7 +56,7 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_is_69() {
     let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
     eventually(SOON, "it waits", queued).await;
     proxy.black_hole();
-    assert_eq!(job.ended().await.code(), Some(69));
+    assert_eq!(job.exited().await.code(), Some(69));
 }
 
 #[tokio::test]

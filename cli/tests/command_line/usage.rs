@@ -32,7 +32,7 @@ async fn wrong_usage_is_one_line_and_64() {
 }
 
 #[tokio::test]
-async fn a_variable_of_etcdctl_without_an_equal_is_named() {
+async fn a_variable_of_etcdctl_without_an_equivalent_is_named() {
     let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true");
     refused(&shell, &["locks"], 64, "ETCDCTL_INSECURE_SKIP_TLS_VERIFY").await;
     for off in ["0", "false", "FALSE"] {
@@ -44,7 +44,7 @@ async fn a_variable_of_etcdctl_without_an_equal_is_named() {
 }
 
 #[tokio::test]
-async fn an_etcd_that_is_away_is_69_and_no_command_starts() {
+async fn an_etcd_that_is_unavailable_is_69_and_no_command_starts() {
     // Bound but not listening: connections are refused.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -55,7 +55,7 @@ async fn an_etcd_that_is_away_is_69_and_no_command_starts() {
 }
 
 #[tokio::test]
-async fn a_command_that_cannot_start_ends_as_in_a_shell() {
+async fn a_command_that_cannot_start_exits_as_in_a_shell() {
     let shell = Shell::open().await;
     refused(&shell, &["lock", "a", "--", "/missing/program"], 127, "/missing/program: command not found").await;
     refused(&shell, &["lock", "a", "--", "/etc/passwd"], 126, "/etc/passwd: cannot be started").await;

@@ -17,8 +17,8 @@ pub(crate) fn programs() -> Result<Programs> {
     Ok(programs)
 }
 
-/// The Rust agent, the C library and `gocore-etcd`. Cargo has built them beside this program, for `cargo xtask demo` or for
-/// the tests.
+/// The Rust agent, the C library and `gocore-etcd`. Cargo has built them beside this program, for `cargo xtask demo` or
+/// for the tests.
 pub(crate) fn files() -> Result<[PathBuf; 3]> {
     let own = env::current_exe()?;
     let library = format!("deps/libgocore_etcd.{}", env::consts::DLL_EXTENSION);

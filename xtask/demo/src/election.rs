@@ -1,5 +1,5 @@
-//! The second part, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and the
-//! fourth proclaims a new identity and resigns. A process that is not a candidate observes all of it.
+//! The second part, an election. The first leader is killed, the second resigns, the third is cut off from etcd, and
+//! the fourth proclaims a new identity and resigns. A process that is not a candidate observes all of it.
 
 use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;

@@ -1,5 +1,5 @@
-//! The fifth part, starting without etcd: four programs use a service and a configuration. etcd is stopped, the programs are
-//! killed and start again, and serve with the cached state. When etcd is back, they get updates again.
+//! The fifth part, starting without etcd: four programs use a service and a configuration. etcd is stopped, the
+//! programs are killed and start again, and serve with the cached state. When etcd is back, they get updates again.
 
 use std::time::Duration;
 

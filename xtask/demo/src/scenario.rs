@@ -1,4 +1,5 @@
-//! The steps that the lock part and the election part share: a worker starts, contends, waits, acquires, writes and releases.
+//! The steps that the lock part and the election part share: a worker starts, contends, waits, acquires, writes and
+//! releases.
 
 use std::time::Duration;
 
@@ -202,8 +203,8 @@ impl<'a> Scenario<'a> {
         format!("…{}", key.strip_prefix(&self.key).unwrap_or(key))
     }
 
-    /// Finishes the part: closes all workers and adds the promises about the whole part to the verdict. Returns the workers'
-    /// remaining events.
+    /// Finishes the part: closes all workers and adds the promises about the whole part to the verdict. Returns the
+    /// workers' remaining events.
     pub(crate) async fn finish(&mut self) -> Result<Vec<Vec<Event>>> {
         self.turns.sort_by_key(|turn| turn.since);
         let turns: Vec<_> = self.turns.iter().map(|Turn { worker, token, .. }| (*worker, *token)).collect();

@@ -29,8 +29,8 @@ fn streams(output: &Output) -> (String, String) {
     (text(&output.stdout), text(&output.stderr))
 }
 
-/// Prints the demo's lines until it exits, and passes them to `see`. Interrupts it after the line that is the `times`-th with
-/// these words.
+/// Prints the demo's lines until it exits, and passes them to `see`. Interrupts it after the line that is the
+/// `times`-th with these words.
 async fn until_exited(demo: &mut Agent, (words, times): (&str, usize), mut see: impl AsyncFnMut(&str)) {
     let mut seen = 0;
     while let Some(line) = timeout(TIMEOUT, demo.next()).await.expect("the demo prints or exits in time") {

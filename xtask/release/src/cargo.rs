@@ -39,8 +39,9 @@ pub fn output_of(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Runs a `cargo` command that builds something, and returns the built files with these names. The paths come from cargo's
-/// messages, so they are correct for every target directory and never stale. This is fast if the files are up to date.
+/// Runs a `cargo` command that builds something, and returns the built files with these names. The paths come from
+/// cargo's messages, so they are correct for every target directory and never stale. This is fast if the files are up
+/// to date.
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.

@@ -49,8 +49,8 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
     })
 }
 
-/// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums list no file
-/// of an earlier build, and a build that fails changes nothing.
+/// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums list no
+/// file of an earlier build, and a build that fails changes nothing.
 fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
     let named = || out.display().to_string();
     let earlier = fs::read(out.join(SUMS)).unwrap_or_default();

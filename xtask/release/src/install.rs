@@ -38,8 +38,8 @@ fn shared_names() -> [String; 3] {
 /// package, the licences and the examples. Returns the installed files.
 ///
 /// `to` is the prefix, including the staging directory if there is one, and `lib` the directory for libraries below it,
-/// such as `lib64`. Existing files are replaced one by one with a rename, so a running program keeps the library that it
-/// has loaded.
+/// such as `lib64`. Existing files are replaced one by one with a rename, so a running program keeps the library that
+/// it has loaded.
 ///
 /// # Errors
 /// If a step fails; the error names it.

@@ -23,8 +23,8 @@ pub struct Library {
 }
 
 impl Library {
-    /// The library as it is released: without debug symbols, and with an archive in which only the functions of the header
-    /// are global.
+    /// The library as it is released: without debug symbols, and with an archive in which only the functions of the
+    /// header are global.
     ///
     /// # Errors
     /// The output of the tool that failed.

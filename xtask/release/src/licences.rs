@@ -22,7 +22,8 @@ pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
 const PREFIXES: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
 
 /// The licences of all crates that cargo links into this package of the workspace for a target such as
-/// `aarch64-apple-darwin`, and of the standard library. Each text appears once, with the names of the packages that use it.
+/// `aarch64-apple-darwin`, and of the standard library. Each text appears once, with the names of the packages that use
+/// it.
 ///
 /// # Errors
 /// A message for the user, for example if a package has no licence text.
@@ -63,8 +64,8 @@ pub fn third_party(package: &str, target: &str) -> Result<String> {
     Ok(format!("{package} contains the libraries named below. Their licences:\n\n{}", sections.join("\n")))
 }
 
-/// The Apache licence, if it is among those that `package` may be used under. Its terms name no author, so the copy of any
-/// other package will do.
+/// The Apache licence, if it is among those that `package` may be used under. Its terms name no author, so the copy of
+/// any other package will do.
 fn apache<'a>(package: &Package, others: impl Iterator<Item = &'a Package>) -> Option<String> {
     const END: &str = "END OF TERMS AND CONDITIONS";
     package.licence.split(" OR ").find(|licence| *licence == "Apache-2.0")?;

@@ -12,8 +12,8 @@ use crate::zig::Zig;
 /// The file of the program.
 pub(crate) const NAME: &str = "gocore-etcd";
 
-/// Builds the program with one of cargo's profiles, for every Linux on the processor of this platform. musl is linked in,
-/// so one program runs on systems with glibc and on those with musl.
+/// Builds the program with one of cargo's profiles, for every Linux on the processor of this platform. musl is linked
+/// in, so one program runs on systems with glibc and on those with musl.
 ///
 /// # Errors
 /// Why the build failed, or why the platform's standard library or zig is missing.

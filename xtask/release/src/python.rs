@@ -118,7 +118,8 @@ impl Python {
         Ok(Self(place.join("bin/python")))
     }
 
-    /// The interpreter of an environment with the compiler zig (100 MB) and cargo-zigbuild. Installs it from PyPI if necessary.
+    /// The interpreter of an environment with the compiler zig (100 MB) and cargo-zigbuild. Installs it from PyPI if
+    /// necessary.
     ///
     /// # Errors
     /// If a step fails; the error names it.

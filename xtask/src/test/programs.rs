@@ -34,8 +34,8 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
 }
 
 /// Builds everything, and then runs all tests: several programs in parallel. The output of each is printed when it has
-/// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env` gives a
-/// command the environment of the tests.
+/// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env`
+/// gives a command the environment of the tests.
 ///
 /// # Errors
 /// If the tests do not build.

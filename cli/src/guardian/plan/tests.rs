@@ -18,10 +18,10 @@ fn a_lock_that_is_renewed_in_time_changes_nothing() {
 }
 
 #[test]
-fn an_overdue_lock_ends_the_command_in_order_and_then_at_once() {
+fn an_overdue_lock_sends_sigterm_and_then_sigkill() {
     let mut plan = with_lock(30);
     assert_eq!(plan.next(20 * SECOND), Step::Terminate);
-    // The command is ending, so a late renewal cannot save it.
+    // The command has got SIGTERM, so a late renewal changes nothing.
     plan.hold_until(100 * SECOND);
     assert_eq!(plan.next(21 * SECOND), Step::Wait(30 * SECOND));
     assert_eq!(plan.next(30 * SECOND), Step::Kill);
@@ -29,7 +29,7 @@ fn an_overdue_lock_ends_the_command_in_order_and_then_at_once() {
 }
 
 #[test]
-fn a_machine_that_slept_past_the_end_kills_without_warning() {
+fn a_machine_that_slept_past_the_deadline_kills_without_warning() {
     assert_eq!(with_lock(30).next(31 * SECOND), Step::Kill);
 }
 
@@ -46,7 +46,7 @@ fn what_a_command_leaves_behind_gets_a_moment_then_sigterm_then_sigkill() {
 }
 
 #[test]
-fn the_lock_may_end_before_what_was_left_behind() {
+fn the_lock_may_expire_before_the_remaining_processes_exit() {
     let mut plan = with_lock(30);
     plan.command_ended(18 * SECOND);
     assert_eq!(plan.next(19 * SECOND), Step::Terminate);

@@ -1,5 +1,5 @@
-//! Packages for the package managers of Linux distributions, made by nfpm: `.deb` and `.rpm`, each for the shared library,
-//! for development, and for the command line program.
+//! Packages for the package managers of Linux distributions, made by nfpm: `.deb` and `.rpm`, each for the shared
+//! library, for development, and for the command line program.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -66,8 +66,8 @@ fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, 
     Ok(())
 }
 
-/// Adds the control file `shlibs`, which nfpm cannot write. From it, dpkg-shlibdeps takes the dependency for the package of
-/// a program that links the library.
+/// Adds the control file `shlibs`, which nfpm cannot write. From it, dpkg-shlibdeps takes the dependency for the
+/// package of a program that links the library.
 fn add_shlibs(package: &Path, scratch: &Path) -> Result<()> {
     let shlibs = scratch.join("shlibs");
     fs::write(&shlibs, format!("libgocore_etcd 0 {RUNTIME} (>= {VERSION})\n"))

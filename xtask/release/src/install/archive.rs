@@ -1,6 +1,6 @@
-//! Makes the built libraries ready for users. They need no debug symbols, and from the static library only the functions
-//! of the header: other libraries written in Rust also contain Rust's standard library, and the linker refuses a symbol that is
-//! defined twice.
+//! Makes the built libraries ready for users. They need no debug symbols, and from the static library only the
+//! functions of the header: other libraries written in Rust also contain Rust's standard library, and the linker
+//! refuses a symbol that is defined twice.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -17,8 +17,8 @@ use crate::zig::Zig;
 
 /// The bitcode of the objects is of no use once they are combined, and tools that look for bitcode fail on it.
 const BITCODE: [&str; 2] = [".llvmbc", ".llvmcmd"];
-/// Each function has sections of its own, so that the linker can leave it out. Their names, such as `.text.FUNCTION`, take
-/// 3 MB, and no linker needs them.
+/// Each function has sections of its own, so that the linker can leave it out. Their names, such as `.text.FUNCTION`,
+/// take 3 MB, and no linker needs them.
 const NAMED: [&str; 2] = [".text", ".gcc_except_table"];
 
 /// The programs that work on object files.
@@ -78,8 +78,8 @@ impl Binutils {
     }
 }
 
-/// Combines the archive that cargo has built to one object in which only the functions of the header are global. Returns
-/// the path of the new archive in `dir`.
+/// Combines the archive that cargo has built to one object in which only the functions of the header are global.
+/// Returns the path of the new archive in `dir`.
 ///
 /// # Errors
 /// The output of the tool that failed.
@@ -116,7 +116,8 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     Ok(sealed)
 }
 
-/// The arguments of objcopy that give the sections of all functions the same name. `map` is the linker's list of sections.
+/// The arguments of objcopy that give the sections of all functions the same name. `map` is the linker's list of
+/// sections.
 fn with_common_names(map: &str) -> String {
     let sections: BTreeSet<_> = map.split_whitespace().filter(|word| word.starts_with('.')).collect();
     let common = |section: &str| {

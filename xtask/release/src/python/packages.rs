@@ -57,7 +57,7 @@ pub fn wheels() -> Result<PathBuf> {
 /// Runs maturin, and returns the file with this suffix that it has written.
 fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
     // maturin's output is shown only if it fails.
-    eprintln!("gocore_etcd: running maturin {} for the .{suffix} ...", args[0]);
+    eprintln!("gocore_etcd: running maturin {} ...", args[0]);
     let source = paths::workspace().join("python");
     // The licences and the module are written to the same place for every platform.
     let _lock = lock(&directory()?.join("maturin.lock"))?;
