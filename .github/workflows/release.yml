@@ -35,7 +35,7 @@ jobs:
       - run: cargo xtask wheel
       - run: pip install target/wheels/*.whl -r python/tools.txt
       - name: Test it with an etcd
-        run: pytest python/tests/test_{lock,election,registry,discovery,config_source,watch}.py
+        run: pytest python/tests/*/test_{lock,election,registry,discovery,config_source,watch}.py
       - uses: actions/upload-artifact@v6
         with:
           name: macos

@@ -19,8 +19,6 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from . import config as config
-    from ._bytes import Key, Value
-    from ._calls.election import Observer
     from ._cluster import Member, MemberStatus
     from ._config import Pem, TlsConfig
     from ._config_source import ConfigChange, ConfigVersion
@@ -50,7 +48,10 @@ if TYPE_CHECKING:
         UnsupportedError,
         WrongContextError,
     )
-    from ._handlers import Subscription
+    from ._internal.election.calls import Observer
+    from ._internal.shared.arguments import Key, Value
+    from ._internal.shared.handlers import Subscription
+    from ._internal.watch import Change, WatchUpdate
     from ._job import Job
     from ._leases import LeaseInfo
     from ._loss import LossReason
@@ -71,7 +72,6 @@ if TYPE_CHECKING:
     from ._status import ClientStatus
     from ._time import DEFAULT, Default, Seconds, Timeout
     from ._txn import Cmp, Compare, Listing, Op, OpResult, Order, PutResult, Range, TxnResult
-    from ._updates import Change, WatchUpdate
     from .candidacy import Candidacy
     from .client import Client
     from .cluster import Cluster
@@ -185,14 +185,14 @@ __all__ = [
 ]
 
 _PLACES = {
-    "_bytes": "Key Value",
-    "_calls.election": "Observer",
+    "_internal.shared.arguments": "Key Value",
+    "_internal.election.calls": "Observer",
     "_config": "Pem TlsConfig",
     "_config_source": "ConfigChange ConfigVersion",
     "_contender": "Contender",
     "_discovery": "Instances Problem ServiceEvent ServiceEventType",
     "_election": "AGAIN Again CandidacyState Leader Leading Lost Resigned Waiting",
-    "_handlers": "Subscription",
+    "_internal.shared.handlers": "Subscription",
     "_job": "Job",
     "_cluster": "Member MemberStatus",
     "_leases": "LeaseInfo",
@@ -202,7 +202,7 @@ _PLACES = {
     "_status": "ClientStatus",
     "_time": "DEFAULT Default Seconds Timeout",
     "_txn": "Cmp Compare Listing Op OpResult Order PutResult Range TxnResult",
-    "_updates": "Change WatchUpdate",
+    "_internal.watch": "Change WatchUpdate",
     "candidacy": "Candidacy",
     "client": "Client",
     "config_source": "ConfigSource FileSource",
@@ -250,5 +250,5 @@ def __dir__() -> list[str]:
 @atexit.register
 def _end() -> None:
     # Registered here, so that functions that the program registers after the import can still use its clients.
-    if (lifetime := sys.modules.get(f"{__name__}._lifetime")) is not None:
+    if (lifetime := sys.modules.get(f"{__name__}._internal.shared.lifetime")) is not None:
         lifetime.end()

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._bytes import text, texts
+from ._internal.shared.arguments import text, texts
 from ._native import descriptor_validate
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
 
-from ._bytes import Key, Value, key_bytes, value_bytes
-from ._calls.lease import LeaseBase, lease_id
 from ._errors import invalid
+from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from ._native import KeyValue
+
+if TYPE_CHECKING:
+    from ._internal.lease.calls import LeaseBase
 
 Order: TypeAlias = Literal["key", "oldest", "newest"]
 """The order of the keys in an answer: by key, or by the time of creation, oldest or newest first."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from ._call import run_sync
-from ._calls.candidacy import CandidacyBase, begin
-from ._calls.client import ClientBase
 from ._errors import ClosedError
-from ._handlers import Subscription
-from ._releasable import Releasable
+from ._internal.client import ClientBase
+from ._internal.election.candidacy import CandidacyBase, begin
+from ._internal.shared.call import run_sync
+from ._internal.shared.handlers import Subscription
+from ._internal.shared.held_sync import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 from .election import Leadership
 from .watch import Watch

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from . import _dispatch, _lazy
-from ._call import run_sync
-from ._calls.leaving import Leaving
 from ._errors import DeadlineExceededError
+from ._internal.shared import dispatch, lazy
+from ._internal.shared.block_exit import Leaving
+from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
 from .candidacy import WithCandidacies
 from .cluster import WithCluster
@@ -92,7 +92,7 @@ class Client(
     @property
     def kv(self) -> Kv:
         """Access to keys and values. Keys are absolute; :meth:`key` builds one below the prefix."""
-        return _lazy.kv.Kv(self)
+        return lazy.kv.Kv(self)
 
     def close(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release locks and leaderships, deregister instances, and end all background tasks. Idempotent.
@@ -111,7 +111,7 @@ class Client(
         self._close(timeout)
 
     def _close(self, timeout: Timeout) -> None:
-        if self._closed or _dispatch.has_ended():
+        if self._closed or dispatch.has_ended():
             return
         try:
             run_sync(self._close_call(timeout))

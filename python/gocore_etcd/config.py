@@ -11,20 +11,20 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ._call import run_sync
-from ._calls.config import ManagerBase, changed
-from ._custom_source import CustomSource
 from ._errors import EtcdError
-from ._handlers import IN_THREAD
+from ._internal.config.custom_source import CustomSource
+from ._internal.config.manager import ManagerBase, changed
+from ._internal.shared.call import run_sync
+from ._internal.shared.handlers import IN_THREAD
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ._calls.config import Steps
-    from ._handlers import Runner
+    from ._internal.config.plain import Settings
+    from ._internal.config.steps import Steps
+    from ._internal.shared.handlers import Runner
     from ._native import ConfigCandidate
-    from ._plain import Settings
 
 __all__ = ["CustomSource", "Manager", "changed"]
 
@@ -201,7 +201,7 @@ def _run(steps: Steps[R]) -> R:
                 # The steps decide whether they continue after an error.
                 call = steps.send(answer) if problem is None else steps.throw(problem)
             finally:
-                # Its traceback refers to this frame, see `_call.result`.
+                # Its traceback refers to this frame, see `call.result`.
                 del problem
     except StopIteration as end:
         result: R = end.value

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, overload
 
-from ._call import run_sync
-from ._calls.client import ClientBase
-from ._calls.config_source import SourceBase, history_limits, in_etcd, in_file
+from ._internal.client import ClientBase
+from ._internal.config.source import SourceBase, history_limits, in_etcd, in_file
+from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
 from .watch import Watch, deliver
 
@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ._config_source import ConfigChange, ConfigVersion
-    from ._handlers import Subscription
+    from ._internal.config.plain import Settings
+    from ._internal.shared.handlers import Subscription
     from ._native import Document
-    from ._plain import Settings
 
 
 class DocumentSource(SourceBase):
@@ -168,6 +168,9 @@ class FileSource(DocumentSource):
 
     The file can be watched before it or its directory exists. Saving changes only the lines of changed values:
     comments, order and format stay. A file has no revisions: they are always 0, and ``if_revision`` may only be 0.
+
+    A manager uses the ``load`` and ``save`` of a subclass. If only ``load`` is overridden, for example to decrypt
+    values, the manager's writes fail with ReadOnlyError, so that the decrypted values never reach the file.
 
     Args:
         path: the directory; by default the current one.

@@ -5,12 +5,12 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar, overload
 
-from ._call import run_sync
-from ._calls import election as calls
-from ._calls.client import ClientBase
-from ._handlers import IN_THREAD, is_async
-from ._releasable import Owned
-from ._run import run
+from ._internal.client import ClientBase
+from ._internal.election import calls
+from ._internal.election.run_sync import run
+from ._internal.shared.call import run_sync
+from ._internal.shared.handlers import IN_THREAD, is_async
+from ._internal.shared.held_sync import Owned
 from ._time import DEFAULT, Seconds, Timeout
 from .watch import Watch
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ._election import Again, Leader
-    from ._events import Events
+    from ._internal.shared.events import Events
 
 P = ParamSpec("P")
 T = TypeVar("T")

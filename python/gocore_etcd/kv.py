@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, overload
 
-from ._call import run_sync
-from ._calls.kv import KvBase
-from ._calls.publication import keep
+from ._internal.kv.calls import KvBase
+from ._internal.kv.publication import keep
+from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .kv_view import KvView
 from .publication import Publication
@@ -15,11 +15,11 @@ from .watch import Watch, deliver
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ._bytes import Key, Value
-    from ._handlers import Subscription
+    from ._internal.shared.arguments import Key, Value
+    from ._internal.shared.handlers import Subscription
+    from ._internal.watch import WatchUpdate
     from ._native import Guard, KeyValue
     from ._txn import Compare, Listing, Op, PutResult, Range, TxnResult
-    from ._updates import WatchUpdate
     from .election import Leadership
     from .lease import Lease
     from .lock import Lock

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from ._call import run_sync
-from ._calls.kv_view import KvViewBase
+from ._internal.kv.view import KvViewBase
+from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
 from .watch import subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ._handlers import Subscription
+    from ._internal.shared.handlers import Subscription
 
 
 class KvView(KvViewBase):

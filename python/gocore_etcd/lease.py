@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from . import _lazy
-from ._call import run_sync
-from ._calls import lease as calls
-from ._calls.client import ClientBase
-from ._releasable import Losable
+from ._internal.client import ClientBase
+from ._internal.lease import calls
+from ._internal.shared import lazy
+from ._internal.shared.call import run_sync
+from ._internal.shared.held_sync import Losable
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class WithLeases(ClientBase):
     @property
     def leases(self) -> Leases:
         """Access to leases by their id, which are not renewed automatically. :meth:`lease` grants one that is."""
-        return _lazy.leases.Leases(self)
+        return lazy.leases.Leases(self)
 
     def lease(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> Lease:
         """Grant a lease, and keep it alive.

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ._call import run_sync
-from ._calls import lock as calls
-from ._calls.client import ClientBase
-from ._releasable import Owned
+from ._internal.client import ClientBase
+from ._internal.lock import calls
+from ._internal.shared.call import run_sync
+from ._internal.shared.held_sync import Owned
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

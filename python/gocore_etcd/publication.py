@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ._call import run_sync
-from ._calls.publication import PublicationBase
-from ._releasable import Releasable
+from ._internal.kv.publication import PublicationBase
+from ._internal.shared.call import run_sync
+from ._internal.shared.held_sync import Releasable
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
-    from ._bytes import Value
+    from ._internal.shared.arguments import Value
 
 
 class Publication(PublicationBase, Releasable):

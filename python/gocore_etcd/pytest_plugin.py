@@ -43,13 +43,13 @@ def _deregister_leftovers(etcd: Etcd) -> None:
 
     The traceback of a failed test keeps its clients alive. They stay open, because later tests may share them.
     """
-    from . import _lifetime  # noqa: PLC0415
-    from ._call import Call, nothing, run_sync  # noqa: PLC0415
     from ._errors import EtcdError  # noqa: PLC0415
+    from ._internal.shared import lifetime  # noqa: PLC0415
+    from ._internal.shared.call import Call, nothing, run_sync  # noqa: PLC0415
     from ._time import DEFAULT_LIMIT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
-    clients: list[Any] = _lifetime.open_clients()
+    clients: list[Any] = lifetime.open_clients()
     for client in clients:
         if any(port in endpoint for port in ports for endpoint in client._settings.endpoints):  # noqa: SLF001
             while client._kept:  # noqa: SLF001

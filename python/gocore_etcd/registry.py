@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from . import _lazy
-from ._call import run_sync
-from ._calls import registry as calls
-from ._calls.client import ClientBase
-from ._calls.publication import keep
-from ._handlers import IN_THREAD, is_async
-from ._releasable import Releasable
+from ._internal.client import ClientBase
+from ._internal.kv.publication import keep
+from ._internal.registry import calls
+from ._internal.shared import lazy
+from ._internal.shared.call import run_sync
+from ._internal.shared.handlers import IN_THREAD, is_async
+from ._internal.shared.held_sync import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:
@@ -148,7 +148,7 @@ class WithRegistry(ClientBase):
         interrupts it, whatever was written is removed from etcd.
 
         """
-        health = _lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
+        health = lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: one that is async is for gocore_etcd.aio")
         start = partial(health.start, self, IN_THREAD)

@@ -5,19 +5,19 @@ from __future__ import annotations
 from time import monotonic
 from typing import TYPE_CHECKING, Self, TypeVar
 
-from . import _dispatch
-from ._call import run_sync
-from ._calls.watch import WatchBase
 from ._errors import ClosedError
-from ._events import NOTHING
-from ._handlers import IN_THREAD, Subscription
+from ._internal.shared import dispatch
+from ._internal.shared.call import run_sync
+from ._internal.shared.events import NOTHING
+from ._internal.shared.handlers import IN_THREAD, Subscription
+from ._internal.watch import WatchBase
 from ._time import DEFAULT, NANOSECONDS, Timeout, limit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import TracebackType
 
-    from ._events import Events
+    from ._internal.shared.events import Events
 
 E = TypeVar("E")
 
@@ -74,7 +74,7 @@ class Watch(WatchBase[E]):
         self.close()
 
     def _next(self, until: float | None) -> E:
-        _dispatch.check_may_block(self._events.op)
+        dispatch.check_may_block(self._events.op)
         while (event := self._events.pop()) is NOTHING:
             # One event, so that none waits here for a thread that is busy, while another waits for the next.
             if not self._events.fill(1):

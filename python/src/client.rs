@@ -12,9 +12,9 @@ use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 use pyo3::types::PyDict;
 
-use crate::call::{Call, DEFAULT_LIMIT, enter, limit_of};
-use crate::document;
-use crate::operation::Operation;
+use crate::config::document;
+use crate::shared::call::{Call, DEFAULT_LIMIT, enter, limit_of};
+use crate::shared::operation::Operation;
 
 /// What all handles of a client share.
 pub(crate) struct Connection {

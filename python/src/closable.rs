@@ -9,10 +9,10 @@ use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, failed};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use pyo3::prelude::*;
 
-use crate::call::{Call, enter};
 use crate::client::Connection;
-use crate::event_stream::EventStream;
-use crate::operation::Operation;
+use crate::shared::call::{Call, enter};
+use crate::shared::event_stream::EventStream;
+use crate::shared::operation::Operation;
 
 /// A view of the core. It ends when it is closed or dropped.
 pub(crate) struct Closable<V>(ForkGuarded<Inner<V>>);

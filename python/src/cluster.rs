@@ -6,9 +6,9 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
-use crate::call::{Call, enter};
 use crate::client::Client;
-use crate::operation::Operation;
+use crate::shared::call::{Call, enter};
+use crate::shared::operation::Operation;
 
 /// Starts a request. The limit applies to the request itself, because a status is returned also at the timeout.
 fn begin<T, F>(

@@ -1,15 +1,17 @@
 //! Finds the instances of services.
 
+pub(crate) mod view;
+
 use gocore_etcd_core::{Client as CoreClient, Descriptor, Instances, Problem, ServiceEvent, ServiceEventKind};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::call::{Call, enter};
 use crate::client::Client;
-use crate::descriptor::descriptor;
-use crate::error::exception;
-use crate::event_stream::{EventStream, until_closed};
-use crate::operation::Operation;
+use crate::registry::descriptor::descriptor;
+use crate::shared::call::{Call, enter};
+use crate::shared::error::exception;
+use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::operation::Operation;
 
 /// Starts listing the instances of a service; the answer is (instances, revision, [(key, exception)]).
 #[pyfunction]

@@ -1,5 +1,8 @@
 //! Elections: campaigns, and queries that need no candidate.
 
+pub(crate) mod candidacy;
+pub(crate) mod leadership;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,11 +11,11 @@ use gocore_etcd_core::{Client as CoreClient, Leader, Observation};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::call::{Call, DEFAULT_LIMIT, enter};
 use crate::client::{Client, Connection};
-use crate::event_stream::{EventStream, until_closed};
-use crate::leadership::Leadership;
-use crate::operation::Operation;
+use crate::election::leadership::Leadership;
+use crate::shared::call::{Call, DEFAULT_LIMIT, enter};
+use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::operation::Operation;
 
 /// Starts campaigning; the answer is a `Leadership`.
 #[pyfunction]

@@ -1,5 +1,9 @@
 //! Keys and values: converts Python's arguments to requests, and the answers to Python objects.
 
+pub(crate) mod publication;
+pub(crate) mod values;
+pub(crate) mod view;
+
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{Limit, invalid, renamed};
@@ -11,11 +15,11 @@ use pyo3::prelude::*;
 use pyo3::pybacked::{PyBackedBytes, PyBackedStr};
 use pyo3::types::PyList;
 
-use crate::call::{Call, enter};
 use crate::client::Client;
-use crate::losable::Guard;
-use crate::operation::Operation;
-use crate::values;
+use crate::held::methods::Guard;
+use crate::kv::values;
+use crate::shared::call::{Call, enter};
+use crate::shared::operation::Operation;
 
 /// Transactions are nested by hand, so a deeper one is a mistake. Without this limit it could exhaust the stack.
 const MAX_DEPTH: usize = 32;

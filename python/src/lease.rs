@@ -1,5 +1,7 @@
 //! Leases that the application uses directly.
 
+pub(crate) mod by_id;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,11 +9,11 @@ use gocore_etcd_core::{Client as CoreClient, Lease as CoreLease};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::call::{Call, enter};
 use crate::client::Client;
-use crate::losable::losable_methods;
-use crate::operation::Operation;
-use crate::releasable::Releasable;
+use crate::held::Releasable;
+use crate::held::methods::losable_methods;
+use crate::shared::call::{Call, enter};
+use crate::shared::operation::Operation;
 
 /// A lease that is kept alive. When its last reference is dropped, it is revoked in the background.
 #[pyclass(frozen, module = "gocore_etcd._native")]

@@ -1,5 +1,7 @@
 //! Distributed locks.
 
+pub(crate) mod job;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,11 +10,11 @@ use gocore_etcd_core::{Client as CoreClient, Contender, ContenderKind, Lock as C
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::call::{Call, enter};
 use crate::client::{Client, Connection};
-use crate::losable::owned_methods;
-use crate::operation::Operation;
-use crate::releasable::Releasable;
+use crate::held::Releasable;
+use crate::held::methods::owned_methods;
+use crate::shared::call::{Call, enter};
+use crate::shared::operation::Operation;
 
 /// A held lock. If it is dropped without having been unlocked, it is released in the background.
 #[pyclass(frozen, module = "gocore_etcd._native")]

@@ -1,5 +1,8 @@
 //! Registers instances of services.
 
+pub(crate) mod descriptor;
+pub(crate) mod health_check;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,14 +12,14 @@ use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRe
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::call::{Call, enter, limit_of};
 use crate::client::{Client, Connection};
-use crate::descriptor::{DescriptorArgument, descriptor};
-use crate::error::{raise, unknown};
-use crate::event_stream::EventStream;
-use crate::health_check::HealthCheck;
-use crate::operation::Operation;
-use crate::releasable::Releasable;
+use crate::held::Releasable;
+use crate::registry::descriptor::{DescriptorArgument, descriptor};
+use crate::registry::health_check::HealthCheck;
+use crate::shared::call::{Call, enter, limit_of};
+use crate::shared::error::{raise, unknown};
+use crate::shared::event_stream::EventStream;
+use crate::shared::operation::Operation;
 
 /// Defines the methods that registrations and publications share. `$op` begins the names of their operations.
 macro_rules! published_methods {

@@ -5,12 +5,12 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
 
-use crate::call::enter;
 use crate::client::Client;
-use crate::error::{raise, unknown};
-use crate::event_stream::{EventStream, until_closed};
 use crate::kv::RangeArgument;
-use crate::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, untracked};
+use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, untracked};
+use crate::shared::call::enter;
+use crate::shared::error::{raise, unknown};
+use crate::shared::event_stream::{EventStream, until_closed};
 
 /// Starts a watch. It yields a `Snapshot`, `Changes` or `Connected`.
 #[pyfunction]

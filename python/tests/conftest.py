@@ -11,10 +11,10 @@ from functools import partial
 import pytest
 
 import gocore_etcd
-from app_settings import Place, Settings
-from driving import Driver
 from gocore_etcd import aio
-from helpers import Proxy, Script
+from support.app_settings import Place, Settings
+from support.async_adapter import Driver
+from support.helpers import Proxy, Script
 
 # A shell that runs pytest in the background makes it and its child processes ignore SIGINT. Then the tests of Ctrl-C
 # would wait for ever.

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from gocore_etcd._calls.candidacy import CandidacyBase, begin
-from gocore_etcd._calls.client import ClientBase
 from gocore_etcd._errors import ClosedError
-from gocore_etcd._handlers import Subscription
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.election.candidacy import CandidacyBase, begin
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.handlers import Subscription
+from gocore_etcd._internal.shared.held_async import Releasable
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from ._call import run_async
-from ._releasable import Releasable
 from .election import Leadership
 from .watch import Watch
 

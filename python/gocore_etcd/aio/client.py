@@ -7,12 +7,12 @@ from collections import abc
 from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
-from gocore_etcd import _dispatch
-from gocore_etcd._calls.leaving import Leaving
 from gocore_etcd._errors import DeadlineExceededError
+from gocore_etcd._internal.shared import dispatch
+from gocore_etcd._internal.shared.block_exit import Leaving
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
-from ._call import run_async
 from .candidacy import WithCandidacies
 from .cluster import WithCluster
 from .config_source import WithConfigSources
@@ -91,7 +91,7 @@ class Client(
         await self._close(timeout)
 
     async def _close(self, timeout: Timeout) -> None:
-        if self._closed or _dispatch.has_ended():
+        if self._closed or dispatch.has_ended():
             return
         if self._handle is None:
             self._closing = self._closed = True

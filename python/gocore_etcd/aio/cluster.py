@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls.client import ClientBase
-from gocore_etcd._calls.cluster import ClusterBase, raw_call
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.cluster import ClusterBase, raw_call
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
-
-from ._call import run_async
 
 if TYPE_CHECKING:
     from gocore_etcd._cluster import Member, MemberStatus

@@ -12,21 +12,20 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from gocore_etcd._calls.config import ManagerBase, changed
-from gocore_etcd._custom_source import CustomSource
 from gocore_etcd._errors import EtcdError
+from gocore_etcd._internal.config.custom_source import CustomSource
+from gocore_etcd._internal.config.manager import ManagerBase, changed
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.handlers_async import IN_LOOP
 from gocore_etcd._time import DEFAULT, Timeout
-
-from ._call import run_async
-from ._handlers import IN_LOOP
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._calls.config import Steps
-    from gocore_etcd._handlers import Runner
+    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.steps import Steps
+    from gocore_etcd._internal.shared.handlers import Runner
     from gocore_etcd._native import ConfigCandidate
-    from gocore_etcd._plain import Settings
 
 __all__ = ["CustomSource", "Manager", "changed"]
 
@@ -96,7 +95,7 @@ async def _run(steps: Steps[R]) -> R:
                 # The steps decide whether they continue after an error.
                 call = steps.send(answer) if problem is None else steps.throw(problem)
             finally:
-                # Its traceback refers to this frame, see `_call.result`.
+                # Its traceback refers to this frame, see `call.result`.
                 del problem
     except StopIteration as end:
         result: R = end.value

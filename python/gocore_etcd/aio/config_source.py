@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, overload
 
-from gocore_etcd._calls.client import ClientBase
-from gocore_etcd._calls.config_source import SourceBase, history_limits, in_etcd, in_file
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.config.source import SourceBase, history_limits, in_etcd, in_file
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
-from ._call import run_async
 from .watch import Watch, deliver
 
 if TYPE_CHECKING:
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._config_source import ConfigChange, ConfigVersion
-    from gocore_etcd._handlers import Subscription
+    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.shared.handlers import Subscription
     from gocore_etcd._native import Document
-    from gocore_etcd._plain import Settings
 
 
 class DocumentSource(SourceBase):

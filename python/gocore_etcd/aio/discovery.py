@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self, overload
 
-from gocore_etcd._calls import discovery as calls
-from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.discovery import calls
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from ._call import run_async
 from .watch import Watch, deliver, subscribe
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._discovery import Instances, ServiceEvent
-    from gocore_etcd._handlers import Subscription
+    from gocore_etcd._internal.shared.handlers import Subscription
     from gocore_etcd._registry import Descriptor
 
 

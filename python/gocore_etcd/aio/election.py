@@ -5,22 +5,22 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
-from gocore_etcd._calls import election as calls
-from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.election import calls
+from gocore_etcd._internal.election.run_async import run
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.held_async import Owned
+from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from ._call import run_async
-from ._handlers import IN_LOOP
-from ._pending import Pending
-from ._releasable import Owned
-from ._run import run
 from .watch import Watch
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
 
     from gocore_etcd._election import Again, Leader
-    from gocore_etcd._events import Events
+    from gocore_etcd._internal.shared.events import Events
 
 P = ParamSpec("P")
 T = TypeVar("T")

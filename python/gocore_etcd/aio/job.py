@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls import job as calls
-from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.lock import job as calls
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.held_async import Owned
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
-
-from ._call import run_async
-from ._releasable import Owned
 
 if TYPE_CHECKING:
     from datetime import datetime

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, overload
 
-from gocore_etcd._calls.client import ClientBase
-from gocore_etcd._calls.kv import KvBase
-from gocore_etcd._calls.publication import keep
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.kv.calls import KvBase
+from gocore_etcd._internal.kv.publication import keep
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from ._call import run_async
-from ._pending import Pending
 from .kv_view import KvView
 from .publication import Publication
 from .watch import Watch, deliver
@@ -18,11 +18,11 @@ from .watch import Watch, deliver
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from gocore_etcd._bytes import Key, Value
-    from gocore_etcd._handlers import Subscription
+    from gocore_etcd._internal.shared.arguments import Key, Value
+    from gocore_etcd._internal.shared.handlers import Subscription
+    from gocore_etcd._internal.watch import WatchUpdate
     from gocore_etcd._native import Guard, KeyValue
     from gocore_etcd._txn import Compare, Listing, Op, PutResult, Range, TxnResult
-    from gocore_etcd._updates import WatchUpdate
 
     from .election import Leadership
     from .lease import Lease

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from gocore_etcd._calls.kv_view import KvViewBase
+from gocore_etcd._internal.kv.view import KvViewBase
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
-from ._call import run_async
 from .watch import subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._handlers import Subscription
+    from gocore_etcd._internal.shared.handlers import Subscription
 
 
 class KvView(KvViewBase):

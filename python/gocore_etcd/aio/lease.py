@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from gocore_etcd._calls import lease as calls
-from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.lease import calls
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.held_async import Losable
+from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from ._call import run_async
-from ._pending import Pending
-from ._releasable import Losable
 from .leases import Leases
 
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls.leases import LeasesBase
+from gocore_etcd._internal.lease.by_id import LeasesBase
+from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
-
-from ._call import run_async
 
 if TYPE_CHECKING:
     from gocore_etcd._leases import LeaseInfo

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls import lock as calls
-from gocore_etcd._calls.client import ClientBase
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.lock import calls
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.held_async import Owned
+from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
-
-from ._call import run_async
-from ._pending import Pending
-from ._releasable import Owned
 
 if TYPE_CHECKING:
     from gocore_etcd._contender import Contender

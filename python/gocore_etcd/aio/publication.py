@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls.publication import PublicationBase
+from gocore_etcd._internal.kv.publication import PublicationBase
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.held_async import Releasable
 from gocore_etcd._time import DEFAULT, Timeout
 
-from ._call import run_async
-from ._releasable import Releasable
-
 if TYPE_CHECKING:
-    from gocore_etcd._bytes import Value
+    from gocore_etcd._internal.shared.arguments import Value
 
 
 class Publication(PublicationBase, Releasable):

@@ -5,16 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gocore_etcd._calls import registry as calls
-from gocore_etcd._calls.client import ClientBase
-from gocore_etcd._calls.publication import keep
+from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.kv.publication import keep
+from gocore_etcd._internal.registry import calls
+from gocore_etcd._internal.registry.health_check_async import HealthCheck
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.held_async import Releasable
+from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
-
-from ._call import run_async
-from ._handlers import IN_LOOP
-from ._health_check import HealthCheck
-from ._pending import Pending
-from ._releasable import Releasable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -5,20 +5,19 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final, Self, TypeVar
 
-from gocore_etcd._calls.watch import WatchBase
 from gocore_etcd._errors import ClosedError
-from gocore_etcd._events import NOTHING
-from gocore_etcd._handlers import Subscription
+from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.events import NOTHING
+from gocore_etcd._internal.shared.handlers import Subscription
+from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.watch import WatchBase
 from gocore_etcd._time import DEFAULT, NANOSECONDS, Timeout, limit
-
-from ._call import run_async
-from ._handlers import IN_LOOP
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import TracebackType
 
-    from gocore_etcd._events import Events
+    from gocore_etcd._internal.shared.events import Events
 
 E = TypeVar("E")
 

@@ -61,15 +61,18 @@ fn members(name: &str, known: &Classes) -> BTreeSet<String> {
 
 /// The classes in a form's own files, and in those that both forms share.
 fn form_classes(form: Form) -> Classes {
-    let mut found = Classes::new();
     let package = Form::Blocking.folder();
-    let own = form.folder();
-    let in_order = [package.clone(), package.join("_calls"), own];
-    for folder in in_order {
-        let sources = files(&folder, "py").into_iter().filter(|path| path.parent() == Some(&*folder));
-        sources.for_each(|path| found.extend(classes(&path)));
-    }
-    found
+    let directly_in =
+        |folder: PathBuf| files(&folder, "py").into_iter().filter(move |path| path.parent() == Some(&*folder));
+    let other_form = match form {
+        Form::Blocking => "_async.py",
+        Form::Asyncio => "_sync.py",
+    };
+    let mut internal = files(&package.join("_internal"), "py");
+    internal.retain(|path| !path.to_string_lossy().ends_with(other_form));
+    // Of two classes with the same name, the later one counts.
+    let sources = internal.into_iter().chain(directly_in(package)).chain(directly_in(form.folder()));
+    sources.flat_map(|path| classes(&path)).collect()
 }
 
 /// The source with each list of base classes on the line of its class.

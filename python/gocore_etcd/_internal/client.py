@@ -1,0 +1,178 @@
+"""The base class of clients: connecting, closing, keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gocore_etcd import _native
+from gocore_etcd._errors import ClosedError, WrongContextError
+from gocore_etcd._internal.shared import dispatch, lifetime
+from gocore_etcd._internal.shared import lazy as _lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.block_exit import Outage
+from gocore_etcd._internal.shared.call import Call, same
+from gocore_etcd._time import DEFAULT, DEFAULT_LIMIT, limit
+
+if TYPE_CHECKING:
+    import os
+    from collections.abc import Iterable, Mapping
+
+    from gocore_etcd._config import TlsConfig
+    from gocore_etcd._status import ClientStatus
+    from gocore_etcd._time import Seconds, Timeout
+    from gocore_etcd._txn import Range
+
+
+class ClientBase:
+    """What blocking and asyncio clients share."""
+
+    _handle: _native.Client | None = None
+    _closing = False
+    """Whether the application has started to close it."""
+    _closed = False
+    """Whether closing has ended, or there was nothing to close."""
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str],
+        *,
+        prefix: str = "/go-core",
+        username: str | None = None,
+        password: str | None = None,
+        dial_timeout: Timeout = DEFAULT,
+        request_timeout: Timeout = DEFAULT,
+        tls: TlsConfig | None = None,
+        auto_sync_interval: Seconds | None = None,
+        lazy: bool = False,
+        cache_dir: str | os.PathLike[str] | None = None,
+        password_file: str | os.PathLike[str] | None = None,
+        metric_labels: Mapping[str, str] | None = None,
+    ) -> None:
+        # Only the types are checked here. The core checks the values, all at once.
+        config = _lazy.config
+        self._settings = config.Settings(
+            endpoints=config.endpoint_list(endpoints),
+            prefix=config.checked("prefix", prefix, str, "str"),
+            username=config.checked("username", username, str | None, "str"),
+            password=config.checked("password", password, str | None, "str"),
+            dial_timeout=config.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
+            request_timeout=config.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
+            tls=config.tls_settings(tls),
+            auto_sync_interval=config.optional_ns("auto_sync_interval", auto_sync_interval),
+            lazy=config.checked("lazy", lazy, bool, "bool"),
+            cache_dir=config.optional_path("cache_dir", cache_dir),
+            password_file=config.optional_path("password_file", password_file),
+            metric_labels=config.labels(metric_labels),
+        )
+        self._kept: dict[object, None] = {}
+        """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
+        function, after which a signal handler could run."""
+        self._outage = Outage()
+        self._begin()
+
+    @property
+    def prefix(self) -> str:
+        """The prefix of all keys of this client."""
+        return self._connected("client.prefix").prefix
+
+    def key(self, *parts: str) -> str:
+        """Build a key below the prefix. Slashes around each part are trimmed, and empty parts are skipped."""
+        return self._connected("client.key").key([text("client.key", "parts", part) for part in parts])
+
+    def below(self, *parts: str) -> Range:
+        """Return the range of all keys below the key that :meth:`key` builds, without that key itself.
+
+        ``below("user", "1")`` contains the keys below ``user/1/``, but none of ``user/10``. Without parts it contains
+        every key below the prefix. To add options to the range, use ``dataclasses.replace(below, limit=100)``.
+        """
+        return _lazy.txn.Range.prefix(self.key(*parts) + "/")
+
+    def status(self) -> ClientStatus:
+        """Return the state of the client: its connection, the last error, and what it holds. Sends no request.
+
+        The result is a dict that can be returned as JSON, for instance by a health endpoint.
+        """
+        return self._connected("client.status").status()
+
+    def metrics(self) -> str:
+        """Return the metrics of the client in the text format of Prometheus. Sends no request.
+
+        The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
+        :class:`gocore_etcd.prometheus.Collector`.
+        """
+        return self._connected("client.metrics").metrics()
+
+    def set_password(self, password: str) -> None:
+        """Replace the user's password, or the file with it. Sends no request.
+
+        The client uses it as soon as etcd refuses its token. Call this before the password changes in etcd, or within
+        half of the shortest TTL after that. Then locks, leaderships and instances stay.
+
+        Raises:
+            UnauthenticatedError: the client has no user.
+
+        """
+        self._connected("client.set_password").set_password(_lazy.config.checked("password", password, str, "str"))
+
+    def __repr__(self) -> str:
+        state = "closed" if self._closing else "open" if self._handle else "not connected"
+        kind = type(self)
+        # An endpoint with a password is refused, but only when the client connects, so it may be here.
+        endpoints = [endpoint.rpartition("@")[2] for endpoint in self._settings.endpoints]
+        return f"<{kind.__module__.removesuffix('.client')}.{kind.__name__} {endpoints} {state}>"
+
+    def __del__(self) -> None:
+        if self._handle is None or self._closed or self._process is not dispatch.process():
+            return
+        shown = None if self._closing else repr(self)
+        lifetime.close_behind(self)
+        if shown is not None:
+            lifetime.warn_unclosed(self, shown)
+
+    def _is_inherited(self) -> bool:
+        """Whether the client belongs to the parent of this forked process, which may neither use nor close it."""
+        return self._handle is not None and self._process is not dispatch.process()
+
+    def _begin(self) -> None:
+        """Finish the construction. The blocking client connects here."""
+
+    def _connected(self, op: str) -> _native.Client:
+        if self._handle is None:
+            raise WrongContextError(f"{op}: wrong context: the client is not connected: await it first", op=op)
+        return self._handle
+
+    def _check_not_closed(self, op: str) -> None:
+        if self._closing:
+            raise ClosedError(f"{op}: closed: the client was closed", op=op)
+
+    def _connect_call(self) -> Call[_native.Client]:
+        op = "client.connect"
+        lifetime.start_threads(op)
+        wanted = self._settings
+        return Call(op, lambda: _native.client_connect(wanted), same)
+
+    def _adopt(self, handle: _native.Client) -> None:
+        self._handle = handle
+        self._process = dispatch.process()
+        lifetime.add_client(self)
+
+    def _close_call(self, timeout: Timeout) -> Call[None]:
+        native, nanos = self._connected("client.close"), limit("client.close", timeout)
+
+        def start() -> _native.Operation:
+            operation = _native.client_close(native, nanos)
+            self._closing = True
+            return operation
+
+        return Call("client.close", start, self._mark_closed, cancels=False)
+
+    def _mark_closed(self, _answer: None = None) -> None:
+        # Set only here, so that the end of the program waits for a close that was interrupted.
+        self._closed = True
+        self._kept.clear()
+        lifetime.remove_client(self)
+
+    def _begin_close(self) -> _native.Operation:
+        operation = _native.client_close(self._connected("client.close"), DEFAULT_LIMIT)
+        self._closing = True
+        return operation

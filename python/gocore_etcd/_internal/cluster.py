@@ -1,0 +1,62 @@
+"""Calls for the cluster, and raw calls."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from gocore_etcd import _native
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._time import Timeout, request_limit
+
+if TYPE_CHECKING:
+    from gocore_etcd._cluster import Member, MemberStatus
+    from gocore_etcd._internal.client import ClientBase
+
+
+class ClusterBase:
+    """What blocking and asyncio access to the cluster share."""
+
+    def __init__(self, client: ClientBase) -> None:
+        # Keeps the client alive.
+        self._client = client
+        self._native = client._connected("cluster")  # noqa: SLF001
+
+    def _members(self, timeout: Timeout) -> Call[list[Member]]:
+        op, native = "cluster.members", self._native
+        limit = request_limit(op, timeout)
+        return Call(op, lambda: _native.cluster_members(native, limit), _read_members)
+
+    def _status(self, timeout: Timeout) -> Call[list[MemberStatus]]:
+        op, native = "cluster.status", self._native
+        limit = request_limit(op, timeout)
+        return Call(op, lambda: _native.cluster_status(native, limit), _read_status)
+
+    def _revision(self, timeout: Timeout) -> Call[int]:
+        op, native = "cluster.revision", self._native
+        limit = request_limit(op, timeout)
+        return Call(op, lambda: _native.cluster_revision(native, limit), same)
+
+    def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
+        op, native = "cluster.compact", self._native
+        limit, number = request_limit(op, timeout), lazy.txn.revision_number(op, "revision", revision)
+        return Call(op, lambda: _native.cluster_compact(native, limit, number), nothing)
+
+
+def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memoryview, timeout: Timeout) -> Call[bytes]:
+    """Send a unary call of etcd's API."""
+    op = "client.raw_call"
+    if not isinstance(request, bytes | bytearray | memoryview):
+        raise TypeError(f"request must be bytes, not {type(request).__name__}")
+    native, limit = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    name, message = text(op, "method", method), bytes(request)
+    return Call(op, lambda: _native.client_raw_call(native, limit, name, message), same)
+
+
+def _read_members(answer: list[Any]) -> list[Member]:
+    return [lazy.cluster.Member(*fields) for fields in answer]
+
+
+def _read_status(answer: list[Any]) -> list[MemberStatus]:
+    return [lazy.cluster.MemberStatus(lazy.cluster.Member(*member), *fields) for member, *fields in answer]

@@ -1,0 +1,45 @@
+"""Calls a change handler, and reports its exceptions to the manager's ``on_error`` and ``last_error``."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd._internal.config.custom_source import describe
+
+if TYPE_CHECKING:
+    import weakref
+    from collections.abc import Awaitable, Callable, Generator
+
+    from gocore_etcd._native import ConfigManager
+
+T = TypeVar("T")
+
+
+def call_reporting(handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T) -> object:
+    """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again."""
+
+    @contextmanager
+    def reported() -> Generator[None, None, None]:
+        try:
+            yield
+        except BaseException as error:
+            if not _is_cancellation(error) and (native := manager()) is not None:
+                native.handler_failed(describe(error))
+            raise
+
+    async def awaited(result: Awaitable[object]) -> None:
+        with reported():
+            await result
+
+    with reported():
+        result = handler(old, new)
+    return awaited(result) if inspect.isawaitable(result) else result
+
+
+def _is_cancellation(error: BaseException) -> bool:
+    """Return whether the handler was cancelled, for example because its event loop stops."""
+    cancelled = getattr(sys.modules.get("asyncio"), "CancelledError", GeneratorExit)
+    return isinstance(error, (GeneratorExit, cancelled))

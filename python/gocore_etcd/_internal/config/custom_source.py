@@ -1,0 +1,203 @@
+"""Configuration sources that a program implements itself."""
+
+from __future__ import annotations
+
+import inspect
+import logging
+import weakref
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, Final
+
+from gocore_etcd import _native
+from gocore_etcd._errors import ErrorKind, EtcdError, ReadOnlyError, invalid
+from gocore_etcd._internal.config.settings import reason
+from gocore_etcd._internal.config.source import SourceBase
+from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import IN_THREAD, Subscription
+from gocore_etcd._internal.shared.log import say
+from gocore_etcd._native import Document
+from gocore_etcd._time import MAX_NANOSECONDS, nanoseconds
+
+if TYPE_CHECKING:
+    import asyncio
+    from collections.abc import Awaitable
+
+    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._time import Seconds
+
+_OP: Final = "config.custom_source"
+
+_BUGS: Final = (ValueError, TypeError, LookupError, AttributeError, NameError)
+"""Exceptions that mean a wrong document or a bug. Trying again would not help."""
+
+
+class CustomSource(ABC):
+    """The base class of a source of your own, such as a secret store. Only :meth:`load` must be implemented.
+
+    >>> from gocore_etcd import config
+    >>> class Secrets(config.CustomSource):
+    ...     def load(self):
+    ...         return {"password": "from the store"}
+    >>> config.Manager("billing", {"password": ""}, source=Secrets()).read()
+    {'password': 'from the store'}
+
+    A manager calls ``load`` and ``save`` one at a time on a daemon thread, where they may block. If they are
+    ``async def``, they run in the event loop in which the manager was last used, or in a new one if that has ended.
+
+    What they raise becomes the manager's error. An :class:`EtcdError` keeps its kind, and PermissionError is a
+    PermissionDeniedError. ValueError, TypeError, LookupError, AttributeError and NameError are a MalformedError.
+    Anything else is an UnavailableError: a manager then goes on without the overlay, or with its last known values.
+    """
+
+    name: str = ""
+    """Its name in errors and in the log. By default the name of the class."""
+    poll_interval: Seconds | None = None
+    """How often a watch loads the document again, in seconds. None: the source cannot be watched."""
+    request_timeout: Seconds = 30
+    """How long ``load`` and ``save`` may take until the manager's call fails with DeadlineExceededError, in seconds."""
+
+    @abstractmethod
+    def load(self) -> Document | Settings | Awaitable[Document | Settings | None] | None:
+        """Return the document as a dict, a dataclass, a pydantic model or a Document; None if nothing is stored."""
+
+    def save(self, document: Document) -> object:  # noqa: ARG002
+        """Store a document in place of the old one. By default the source is read-only.
+
+        It may be ``async def``. Its result is ignored; raise an exception to report a failure.
+
+        Args:
+            document: the whole new document, not only the changes. ``document.nested()`` returns it as a dict.
+
+        """
+        raise ReadOnlyError("the source cannot save", op="config.save")
+
+    def notify(self) -> None:
+        """Make the watches of this source load it now, not at the end of their ``poll_interval``. Never waits."""
+        for served in list(_served.get(id(self), ())):
+            served.notifier.notify()
+
+
+_served: Final[dict[int, weakref.WeakSet[Served]]] = {}
+"""By the id of a source, which need not be hashable and may be frozen."""
+
+
+class Served:
+    """Answers the requests of one manager with one source of the program. Ends when the manager is deleted."""
+
+    def __init__(self, source: Any) -> None:
+        self._source = source
+        self.loop: asyncio.AbstractEventLoop | None = None
+        """Where coroutines run."""
+        # A subclass of FileSource is loaded again when its file changes.
+        trigger = source._native if isinstance(source, SourceBase) else None  # noqa: SLF001
+        name = getattr(source, "name", "") or (type(source).__name__ if trigger is None else trigger.place)
+        save = getattr(type(source), "save", None)
+        lifetime.start_threads(_OP)
+        native, requests, self.notifier = _native.config_custom_source(
+            text(_OP, "name", name),
+            save not in {None, CustomSource.save},
+            _duration(source, "request_timeout"),
+            _duration(source, "poll_interval"),
+            trigger,
+        )
+        self._native: _native.ConfigSource | None = native
+        Subscription(Events(None, _OP, lambda: requests, same), self._answer, IN_THREAD).begin()
+        _served.setdefault(id(source), weakref.WeakSet()).add(self)
+        weakref.finalize(self, _forget, id(source)).atexit = False
+
+    def take_native(self) -> _native.ConfigSource:
+        """Return the native source. This must not keep it: the requests end when nothing refers to it."""
+        native, self._native = self._native, None
+        assert native is not None  # noqa: S101 - it is taken once
+        return native
+
+    def _answer(self, request: _native.ConfigRequest) -> None:
+        if request.is_abandoned():
+            return
+        document = request.document
+        try:
+            answer = self._awaited(self._source.load() if document is None else self._save(document))
+            if document is not None:
+                request.reply(document)
+            elif answer is None:
+                request.fail(ErrorKind.NOT_FOUND, "nothing is stored")
+            else:
+                request.reply(answer if isinstance(answer, Document) else Document(answer))
+        except BaseException as error:  # noqa: BLE001 - the program's source may raise anything, also CancelledError
+            request.fail(_kind_of(error), describe(error))
+
+    def _save(self, document: Document) -> object:
+        source = self._source
+        if isinstance(source, SourceBase) and not _is_overridden(source, "save"):
+            # The document comes from the program's `load`, which may have decrypted it.
+            why = f"{type(source).__name__} overrides load but not save, which would store what load has converted"
+            raise ReadOnlyError(why, op="config.save")
+        return source.save(document)
+
+    def _awaited(self, answer: object) -> Any:
+        if not inspect.isawaitable(answer):
+            return answer
+        import asyncio  # noqa: PLC0415 - blocking programs do not need it
+
+        limit = _duration(self._source, "request_timeout") / 1e9 or CustomSource.request_timeout
+        limited = asyncio.wait_for(answer, float(limit))  # type: ignore[arg-type]
+        loop = self.loop
+        if loop is None or not loop.is_running():
+            return asyncio.run(limited)
+        # With a timeout here too, because the loop may end meanwhile.
+        return asyncio.run_coroutine_threadsafe(limited, loop).result(float(limit))  # type: ignore[arg-type]
+
+
+def is_custom(argument: str, source: object) -> bool:
+    """Return whether the program implements this source. Raise TypeError if it is no source at all."""
+    if not isinstance(source, SourceBase):
+        if isinstance(source, type) or not callable(getattr(source, "load", None)):
+            found = type(source).__name__
+            raise TypeError(
+                f"{argument}: {found} is no source: say client.config_source(...), FileSource(...), "
+                "or an instance of your own config.CustomSource"
+            )
+        return True
+    if _is_overridden(source, "watch"):
+        say(logging.WARNING, "a manager does not call %s.watch: it watches the file itself", type(source).__name__)
+    return _is_overridden(source, "load") or _is_overridden(source, "save")
+
+
+def describe(error: BaseException) -> str:
+    """Return the type and the message of an exception of the program, without values of settings."""
+    name = type(error).__name__
+    why = reason(error)
+    return why if why == name or isinstance(error, EtcdError) else f"{name}: {why}"
+
+
+def _is_overridden(source: object, method: str) -> bool:
+    module = getattr(getattr(source, method), "__module__", None) or ""
+    return not module.startswith("gocore_etcd.")
+
+
+def _forget(source_id: int) -> None:
+    if not list(_served.get(source_id, ())):
+        _served.pop(source_id, None)
+
+
+def _duration(source: object, attribute: str) -> int:
+    value = getattr(source, attribute, None)
+    if value is None:
+        return 0
+    nanos = nanoseconds(_OP, attribute, value)
+    if not 0 < nanos <= MAX_NANOSECONDS:
+        raise invalid(_OP, attribute, "must be above 0")
+    return nanos
+
+
+def _kind_of(error: BaseException) -> ErrorKind:
+    if isinstance(error, EtcdError):
+        return error.kind
+    if isinstance(error, PermissionError):
+        return ErrorKind.PERMISSION_DENIED
+    if isinstance(error, TimeoutError):
+        return ErrorKind.DEADLINE_EXCEEDED
+    return ErrorKind.MALFORMED if isinstance(error, _BUGS) else ErrorKind.UNAVAILABLE

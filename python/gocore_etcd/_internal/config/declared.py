@@ -1,0 +1,104 @@
+"""What the class of a program's settings declares: required fields, descriptions and secrets."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+
+from gocore_etcd._internal.config.plain import key_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+class Field(NamedTuple):
+    """A field of a dataclass or of a pydantic model."""
+
+    name: str
+    key: str
+    """Its name in a document."""
+    kind: Any
+    is_required: bool
+    description: str | None
+    is_secret: bool
+
+
+def has_fields(kind: Any) -> bool:
+    """Return whether this is the class of a dataclass or of a pydantic model."""
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or hasattr(kind, "model_fields"))
+
+
+def fields(kind: Any) -> Iterator[Field]:
+    """Yield the fields of a class. Other types have none."""
+    if not has_fields(kind):
+        return
+    if hasattr(kind, "model_fields"):
+        for name, info in kind.model_fields.items():
+            yield Field(name, key_of(name, info), info.annotation, info.is_required(), info.description, not info.repr)
+        return
+    hints = typing.get_type_hints(kind)
+    for each in dataclasses.fields(kind):
+        if each.init:
+            is_required = each.default is each.default_factory is dataclasses.MISSING
+            is_secret = bool(each.metadata.get("secret", not each.repr))
+            yield Field(each.name, each.name, hints[each.name], is_required, each.metadata.get("help"), is_secret)
+
+
+def all_fields(settings: object, above: str = "") -> Iterator[tuple[str, Field]]:
+    """Yield the fields of settings and of their parts, with their dotted paths."""
+    for field in fields(type(settings)):
+        yield above + field.key, field
+        yield from all_fields(getattr(settings, field.name), f"{above}{field.key}.")
+
+
+def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
+    """Return an instance with the defaults of a class, and the paths of its required values, which are None in it."""
+    required = [field for field in fields(kind) if field.is_required]
+    if not required:
+        return kind(), []
+    given = _from_own_sources(kind, required) if hasattr(kind, "settings_customise_sources") else None
+    values: dict[str, Any] = {}
+    paths: list[list[str]] = []
+    for field in required:
+        if getattr(given, field.name, None) is None:
+            values[field.name], below = defaults_of(field.kind) if has_fields(field.kind) else (None, [[]])
+            paths += [[field.key, *path] for path in below]
+    if given is not None:
+        instance = kind.model_construct(given.model_fields_set, **(dict(given) | values))
+    elif hasattr(kind, "model_construct"):
+        instance = kind.model_construct(set(), **values)
+    else:
+        # Without __init__, because __post_init__ would see the missing values.
+        instance = object.__new__(kind)
+        for each in dataclasses.fields(kind):
+            default = each.default if each.default_factory is dataclasses.MISSING else each.default_factory()
+            object.__setattr__(instance, each.name, values.get(each.name, default))
+    return instance, paths
+
+
+def _from_own_sources(kind: Any, required: list[Field]) -> Any:
+    """Return what pydantic-settings reads for a class, also if required values are missing there."""
+    import pydantic  # noqa: PLC0415 - installed wherever there are pydantic models
+
+    optional: dict[str, Any] = {}
+    for field in required:
+        alias = kind.model_fields[field.name].validation_alias
+        optional[field.name] = Optional[field.kind], pydantic.Field(default=None, validation_alias=alias)  # noqa: UP045
+    # Its validators may need the missing values. A wrong value is reported when the settings are read.
+    with suppress(ValueError, TypeError, AttributeError):
+        return pydantic.create_model(kind.__name__, __base__=kind, **optional)()
+    return None
+
+
+def without(values: dict[str, Any], paths: list[list[str]]) -> dict[str, Any]:
+    """Return nested dicts without the values at these paths, and without the dicts that had no others."""
+    kept = {}
+    for key, value in values.items():
+        below = [path[1:] for path in paths if path[0] == key]
+        if not below:
+            kept[key] = value
+        elif [] not in below and isinstance(value, dict) and (rest := without(value, below)):
+            kept[key] = rest
+    return kept

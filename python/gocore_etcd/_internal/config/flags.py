@@ -1,0 +1,60 @@
+"""The flags of a configuration in an argparse parser. The core names them and converts their values."""
+
+from __future__ import annotations
+
+import argparse
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from gocore_etcd._errors import InvalidArgumentError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from gocore_etcd import _native
+
+
+class _SetFlag(argparse.Action):
+    """Passes a flag to the manager. It leaves the namespace alone, where a secret would show in ``repr``."""
+
+    def __init__(self, option_strings: Sequence[str], dest: str, *, store: Callable[[str], None], **options: Any):  # noqa: ANN204
+        super().__init__(option_strings, dest, default=argparse.SUPPRESS, **options)
+        self._store = store
+
+    def __call__(
+        self,
+        _parser: argparse.ArgumentParser,
+        _namespace: argparse.Namespace,
+        values: str | Sequence[Any] | None,
+        option_string: str | None = None,
+    ) -> None:
+        try:
+            self._store(values if isinstance(values, str) else (option_string or "").partition("=")[2] or "true")
+        except InvalidArgumentError as error:
+            raise argparse.ArgumentError(self, str(error).rpartition(f"{self.option_strings[0]}: ")[2]) from None
+
+    def format_usage(self) -> str:
+        return self.option_strings[0]
+
+
+def add_flags(
+    parser: argparse.ArgumentParser,
+    manager: _native.ConfigManager,
+    descriptions: list[tuple[str, str]],
+    secrets: list[str],
+) -> None:
+    """Add a group with the flags of a manager."""
+    group = parser.add_argument_group("settings")
+    for flag in manager.flags(descriptions, secrets):
+        name, placeholder, description = flag.usage()
+        options: dict[str, Any] = {
+            "action": _SetFlag,
+            "store": partial(manager.set_flag, flag),
+            "dest": name,
+            "help": description.replace("%", "%%") or None,
+        }
+        if placeholder:
+            group.add_argument(name, metavar=placeholder, **options)
+        else:
+            # As in the other languages, a boolean never takes the next argument.
+            group.add_argument(name, f"{name}=true", f"{name}=false", nargs=0, **options)

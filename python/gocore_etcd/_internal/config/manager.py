@@ -1,0 +1,266 @@
+"""The base class of configuration managers: their arguments, watch and handlers."""
+
+from __future__ import annotations
+
+import os
+import weakref
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._errors import EtcdError
+from gocore_etcd._internal.config.change_handler import call_reporting
+from gocore_etcd._internal.config.custom_source import Served, is_custom
+from gocore_etcd._internal.config.settings import Form
+from gocore_etcd._internal.config.steps import InForce, ManagerSteps, Steps
+from gocore_etcd._internal.config.variants import Variant, variants
+from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import Subscription, is_async
+from gocore_etcd._internal.shared.threads import RLock
+from gocore_etcd._native import Document
+from gocore_etcd._time import Remaining, request_limit
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable, Iterable
+
+    from gocore_etcd._internal.config.custom_source import CustomSource
+    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.source import SourceBase
+    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._time import Timeout
+
+T = TypeVar("T", bound="Settings")
+_OP: Final = "config.manager"
+
+_WATCHED_ALL_THE_SAME: Final = (
+    "the settings are watched and will apply when they can be read; to wait for that, call start_watch again"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Setup:
+    """The arguments of a manager in the form that the native module expects."""
+
+    name: str
+    path: str
+    defaults: Document
+    source: _native.ConfigSource | None
+    overlays: list[_native.ConfigSource]
+    overrides: Document
+    environment: bool
+    environment_prefix: str | None
+    is_typed: bool
+    strict: bool
+    start_with_last_accepted: bool
+    public_defaults: Document
+    """The defaults without secrets and without the values from this process's environment."""
+    save_defaults: bool
+    required: list[list[str]]
+    variants: list[Variant]
+
+
+def changed(old: object, new: object) -> bool:
+    """Return whether two settings, or two parts of them, would be stored differently.
+
+    >>> changed({"hosts": ["a"]}, {"hosts": ["b"]})
+    True
+    """
+    return Document({"": old}) != Document({"": new})
+
+
+class ManagerBase(ManagerSteps[T]):
+    """What blocking and asyncio managers share."""
+
+    def __init__(
+        self,
+        name: str,
+        defaults: type[T] | T,
+        *,
+        path: str | os.PathLike[str] | None = None,
+        source: SourceBase | CustomSource | None = None,
+        overlays: Iterable[SourceBase | CustomSource] = (),
+        overrides: Settings | Document | None = None,
+        environment: bool = False,
+        environment_prefix: str | None = None,
+        save_defaults: bool = True,
+        strict: bool = False,
+        start_with_last_accepted: bool = False,
+        validate: Callable[[T], object] | None = None,
+    ) -> None:
+        if validate is not None and (not callable(validate) or is_async(validate)):
+            raise TypeError("validate must be a plain function")
+        if hasattr(overlays, "load"):
+            raise TypeError("overlays must be a list of sources")
+        # Keep the sources, because they keep their clients alive.
+        self._sources = [source, *overlays]
+        self._name = text(_OP, "name", name)
+        self._validate = validate
+        self._served: list[Served] = []
+        self._form: Form[T] = Form(_OP, defaults)
+        setup = _Setup(
+            name=name,
+            path=os.fspath(path or ""),
+            defaults=self._form.defaults,
+            source=None if source is None else self._native_of("source", source),
+            overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
+            overrides=overrides if isinstance(overrides, Document) else Document(overrides),
+            environment=environment,
+            environment_prefix=environment_prefix and text(_OP, "environment_prefix", environment_prefix),
+            is_typed=self._form.is_typed,
+            strict=strict,
+            start_with_last_accepted=start_with_last_accepted,
+            public_defaults=self._form.public_defaults(),
+            save_defaults=save_defaults,
+            required=self._form.required,
+            variants=variants(self._form.initial),
+        )
+        is_complete = not self._form.required
+        settings = self._form.settings(self._form.defaults) if is_complete else self._form.initial
+        in_force = InForce(self._form.defaults, settings, is_complete)
+        lifetime.start_threads(_OP)
+        self._native = _native.ConfigManager(setup, in_force)
+        # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
+        self._lock = RLock()
+        self._watching: Subscription | None = None
+
+    def add_arguments(self, parser: argparse.ArgumentParser) -> None:
+        """Add a flag for each field to a parser, such as ``--server.max-conns`` for ``server.max_conns``.
+
+        The flags that the parser finds take precedence over everything but ``overrides``, from the next :meth:`read`
+        on. They are never written, and are not in the parser's result. A boolean needs no value: ``--debug``,
+        ``--debug=false``. Lists and dicts are written in YAML.
+
+        The help has the description of each field (``metadata={"help": ...}``, or pydantic's ``description``) and its
+        default, unless that is a secret: a ``SecretStr``, a field with ``repr=False`` or ``metadata={"secret": True}``,
+        or one with a name such as ``password``.
+        """
+        from gocore_etcd._internal.config.flags import add_flags  # noqa: PLC0415 - only programs with flags need argparse
+
+        add_flags(parser, self._native, self._form.descriptions(), self._form.secrets())
+
+    @property
+    def last_error(self) -> EtcdError | None:
+        """Why the settings in force may not be the newest, or None.
+
+        Newer ones were refused, a source cannot be read, or a watched source has had no connection for some seconds.
+        It is also the exception of a change handler, until other settings are in force.
+        """
+        error: EtcdError | None = self._native.last_error()
+        return error
+
+    def age(self) -> float | None:
+        """Return for how many seconds there may have been newer settings than those in force.
+
+        It is 0 while all sources are watched and can be read, and None before the base was read.
+        """
+        age: float | None = self._native.age()
+        return age
+
+    def on_change(self, handler: Callable[[T, T], object]) -> Subscription:
+        """Call ``handler(old, new)`` whenever other settings come into force, no matter who has read or written them.
+
+        The blocking API calls it on a daemon thread, asyncio in the running loop, where it may be ``async def``. The
+        calls come one at a time and in order. If a handler raises, the settings stay in force and other handlers are
+        still called; the log, :meth:`on_error` and :attr:`last_error` report it. A slow handler gets several changes as
+        one. If the settings have required fields, the first ones are both ``old`` and ``new``.
+        """
+        self._runner().check(handler)
+        reporting = partial(call_reporting, handler, weakref.ref(self._native))
+        return self._subscribe("config.on_change", _native.config_changes, reporting, _settings)
+
+    def on_error(self, handler: Callable[[EtcdError], object]) -> Subscription:
+        """Call ``handler(error)`` for each problem that occurs while the sources are watched.
+
+        A problem is a source that cannot be read, settings that were refused, or an exception in a change handler. The
+        settings in force stay. The handler is called like those of :meth:`on_change`, but not for errors that
+        :meth:`read` and :meth:`write` raise.
+        """
+        return self._subscribe("config.on_error", _native.config_problems, handler, _exception)
+
+    def stop_watch(self) -> None:
+        """Stop the watch of :meth:`start_watch`. Never waits: a change that is being read may still come into force."""
+        self._watch(None)
+
+    def reset(self) -> None:
+        """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
+        self.stop_watch()
+        self._native.reset()
+        self._form.like = self._form.initial
+        self._restore()
+
+    def __repr__(self) -> str:
+        kind = type(self)
+        return f"<{kind.__module__}.{kind.__name__} {self._name!r}>"
+
+    def _native_of(self, argument: str, source: Any) -> _native.ConfigSource:
+        if not is_custom(argument, source):
+            native: _native.ConfigSource = source._native  # noqa: SLF001
+            return native
+        self._served.append(Served(source))
+        return self._served[-1].take_native()
+
+    def _runner(self) -> Runner:
+        """Give what runs its handlers."""
+        raise NotImplementedError
+
+    def _follow(self, candidate: _native.ConfigCandidate) -> object:
+        """Accept or refuse a candidate that the watch has found."""
+        raise NotImplementedError
+
+    def _starting(self, timeout: Timeout) -> Steps[None]:
+        problem = None
+        try:
+            left = Remaining(request_limit("config.read", timeout))
+            yield from self._read(left, watches=True, waits=timeout is None)
+        except EtcdError as error:
+            if not error.retryable:
+                raise
+            problem = error
+            if "start_watch" not in str(error):
+                # The time limit of this call has passed, and not that of a request.
+                error.args = (f"{error}: {_WATCHED_ALL_THE_SAME}",)
+        native = self._native
+        candidates = Events(self, "config.watch", lambda: _native.config_follow(native), same)
+        watching = Subscription(candidates, self._follow, self._runner())
+        self._watch(watching)
+        watching.begin()
+        if problem is not None:
+            try:
+                raise problem
+            finally:
+                # Its traceback refers to this frame, see `call.result`.
+                del problem
+
+    def _watch(self, watching: Subscription | None) -> None:
+        """Replace the current watch, if there is one."""
+        with self._lock:
+            before, self._watching = self._watching, watching
+        if before is not None:
+            before.cancel()
+
+    def _subscribe(
+        self,
+        op: str,
+        start: Callable[[_native.ConfigManager], _native.EventStream],
+        handler: Callable[..., object],
+        read: Callable[[Any], tuple[Any, ...]],
+    ) -> Subscription:
+        native, runner = self._native, self._runner()
+        runner.check(handler)
+        # Without a reference to the manager: the handlers do not keep it alive, and end with it.
+        events = Events(None, op, lambda: start(native), read)
+        return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
+
+
+def _settings(change: tuple[InForce[T], InForce[T]]) -> tuple[T, T]:
+    old, new = change
+    return (old if old.is_complete else new).settings, new.settings
+
+
+def _exception(problem: tuple[_native.Failure]) -> tuple[BaseException]:
+    return (problem[0].exception(),)

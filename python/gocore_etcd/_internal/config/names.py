@@ -1,0 +1,203 @@
+"""Fits the names in a document to the fields of dataclasses and pydantic models.
+
+Names match regardless of case, ``_`` and ``-``. A key in etcd has dots between names, and a name may contain dots
+itself. So ``services.org.app.port`` in a dict of services can be the port of ``org.app``: the fields of a service tell.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import logging
+import types
+import typing
+from collections.abc import Iterable, Iterator, Mapping
+from decimal import Decimal
+from pathlib import PurePath
+from typing import Annotated, Any, Final, Literal, TypeAlias, Union
+
+from gocore_etcd._internal.config.notation import parsed
+from gocore_etcd._internal.config.written import Part, Plain
+from gocore_etcd._internal.shared.log import say
+
+Kinds: TypeAlias = list[Any]
+"""The types that a value may have: the members of a union, or one type."""
+
+_NO_MAPS: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
+
+
+def fold(name: str) -> str:
+    """Return a name in the form in which case, ``_`` and ``-`` do not matter."""
+    return name.lower().replace("_", "").replace("-", "")
+
+
+def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
+    """Return a value of a document with the names that its possible types expect, and with exact decimals."""
+    kinds = list(_members(kinds))
+    if isinstance(value, list):
+        return [fitted(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
+    if isinstance(value, Plain) and _is_decimal(kinds, value.value):
+        # pydantic would convert the float, which has lost digits.
+        exact = parsed(Decimal, value.text)
+        return value if exact is None else exact
+    if not isinstance(value, Part):
+        return value
+    entries: dict[str, Any] = {}
+    if fields := _fields(kinds):
+        names = {fold(name): name for name in reversed(fields)}
+        for key, entry in value.items():
+            name = key if key in fields else names.get(fold(key), key)
+            name = key if name in value else name
+            entries[name] = fitted(fields.get(name, []), entry, join(path, name))
+        if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
+            _use_aliases(models[0], entries)
+    else:
+        below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
+        for key, entry in joined(value, Shape.of(below), path):
+            entries[key] = fitted(below, entry, join(path, key))
+    return Part(entries, value.from_dots, value.is_cleared)
+
+
+def _item_kinds(kinds: Kinds, index: int) -> Kinds:
+    """Return the possible types of one item of a list."""
+    found: Kinds = []
+    for kind in kinds:
+        args = () if _is_map(kind) else typing.get_args(kind)
+        origin: Any = typing.get_origin(kind)
+        is_fixed = origin is tuple and Ellipsis not in args
+        found += args[index : index + 1] if is_fixed else args
+    return found
+
+
+def _is_decimal(kinds: Kinds, value: object) -> bool:
+    """Return whether a value is a number that will become a Decimal."""
+    return Decimal in kinds and type(value) in {int, float} and type(value) not in kinds
+
+
+def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
+    """Move values from the name of their field to its alias.
+
+    A model with an ``__init__`` of its own, such as ``BaseSettings``, and those in it are not read by name.
+    """
+    for name, info in getattr(kind, "model_fields", {}).items():
+        choices = getattr(info.validation_alias, "choices", [info.validation_alias])
+        paths = [getattr(choice, "path", [choice]) for choice in choices]
+        path = next((path for path in paths if all(isinstance(key, str) for key in path)), None)
+        if name not in entries or path is None or [name] in paths or path[0] in kind.model_fields:
+            continue
+        value, above = entries.pop(name), entries
+        for key in path[:-1]:
+            above = above.setdefault(key, Part({}, from_dots=False, is_cleared=False))
+            if not isinstance(above, dict):
+                break
+        else:
+            # A value under one of the aliases takes precedence, as in pydantic.
+            if not any(len(other) == 1 and other[0] in entries for other in paths):
+                above.setdefault(path[-1], value)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Shape:
+    """What is known about the maps that are read as a dataclass or model."""
+
+    names: frozenset[str]
+    """The names of all fields, as :func:`fold` returns them."""
+    maps: frozenset[str]
+    """Those of fields that can be maps themselves."""
+
+    @classmethod
+    def of(cls, kinds: Iterable[Any]) -> Shape:
+        """Return the shape of values of these types."""
+        fields = {fold(name): kinds for name, kinds in _fields(kinds).items()}
+        return cls(frozenset(fields), frozenset(name for name, kinds in fields.items() if _can_be_map(kinds)))
+
+    def has(self, key: str, value: Any) -> bool:
+        """Whether an entry is one of the fields."""
+        name = fold(key)
+        return name in (self.maps if isinstance(value, Part) else self.names)
+
+    def fits(self, value: Any) -> bool:
+        """Whether a value is a map with one of the fields, or is above such maps."""
+        return isinstance(value, Part) and (any(self.has(*entry) for entry in value.items()) or self.is_below(value))
+
+    def is_below(self, value: Part) -> bool:
+        """Whether the keys of a map continue the key of others: it has none of the fields, but the maps in it have."""
+        return (
+            bool(value) and not any(self.has(*entry) for entry in value.items()) and all(map(self.fits, value.values()))
+        )
+
+
+def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[str, Any]]:
+    """Yield the entries of a dict, whose values have this shape. A key with dots is one key again.
+
+    Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
+    """
+    for key, value in entries.items():
+        if not shape.names or not isinstance(value, Part) or not value.from_dots:
+            yield key, value
+        elif shape.is_below(value):
+            yield from joined({f"{key}.{name}": below for name, below in value.items()}, shape, path)
+        else:
+            has_field = any(shape.has(*entry) for entry in value.items())
+            for name, below in value.items():
+                if not shape.has(name, below) and (shape.fits(below) or not has_field):
+                    text = "%s is ignored: %r is no field there; if %r is one name, save it again"
+                    say(logging.WARNING, text, join(join(path, key), name), name, f"{key}.{name}")
+            yield key, value
+
+
+def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
+    """Return the possible types of each field by the names that it can have in a document."""
+    fields: dict[str, Kinds] = {}
+    for kind in _members(kinds):
+        for name, field in _fields_of(typing.get_origin(kind) or kind):
+            fields.setdefault(name, []).append(field)
+    return fields
+
+
+@functools.lru_cache(maxsize=1024)
+def _fields_of(kind: Any) -> list[tuple[str, Any]]:
+    if hasattr(kind, "model_fields"):
+        return [(name, info.annotation) for key, info in kind.model_fields.items() for name in _aliases(key, info)]
+    if not isinstance(kind, type) or not dataclasses.is_dataclass(kind):
+        return []
+    hints = typing.get_type_hints(kind)
+    return [(field.name, hints[field.name]) for field in dataclasses.fields(kind) if field.init]
+
+
+def _aliases(name: str, info: Any) -> list[str]:
+    """Return the names of a model's field, the preferred one first."""
+    choices = getattr(info.validation_alias, "choices", [info.validation_alias])
+    return [alias for alias in dict.fromkeys([*choices, info.alias, name]) if isinstance(alias, str)]
+
+
+def _members(kinds: Iterable[Any]) -> Iterator[Any]:
+    """Yield the types themselves, without unions, annotations and other names for them."""
+    for kind in kinds:
+        inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
+        origin = typing.get_origin(kind)
+        if inner is not None:
+            yield from _members([inner])
+        elif origin in {Union, types.UnionType}:
+            yield from _members(typing.get_args(kind))
+        elif origin is Annotated:
+            yield from _members(typing.get_args(kind)[:1])
+        elif getattr(kind, "__pydantic_root_model__", False):
+            yield from _members([kind.model_fields["root"].annotation])
+        else:
+            yield kind
+
+
+def _can_be_map(kinds: Iterable[Any]) -> bool:
+    bases = [typing.get_origin(kind) or kind for kind in _members(kinds)]
+    return any(base is not Literal and not (isinstance(base, type) and issubclass(base, _NO_MAPS)) for base in bases)
+
+
+def _is_map(kind: Any) -> bool:
+    base = typing.get_origin(kind) or kind
+    return isinstance(base, type) and issubclass(base, Mapping)
+
+
+def join(path: str, name: str) -> str:
+    return f"{path}.{name}" if path and name else path or name

@@ -1,0 +1,129 @@
+"""Conversion of a program's settings to the plain values of a document."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import os
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
+from datetime import timedelta
+from typing import Any, ClassVar, Protocol, TypeAlias
+
+from gocore_etcd._internal.config.notation import formatted
+
+
+class Dataclass(Protocol):
+    """An instance of a dataclass."""
+
+    __dataclass_fields__: ClassVar[dict[str, dataclasses.Field[Any]]]
+
+
+class Model(Protocol):
+    """An instance of a pydantic model."""
+
+    def model_dump(self, *args: Any, **options: Any) -> dict[str, Any]:
+        """Return the content as a dict."""
+
+
+Settings: TypeAlias = Mapping[str, Any] | Dataclass | Model
+"""The types from which a document can be made."""
+
+
+def plain(value: object, path: str) -> object:
+    """Convert an object to a plain value. Called by native code, which then converts the content of the result.
+
+    ``path`` is the position of the object in the document, for error messages.
+    """
+    if isinstance(value, enum.Enum):
+        return value.value
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value) if field.init}
+    if hasattr(type(value), "model_dump"):
+        return dumped(value)
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    if isinstance(value, AbstractSet):
+        return sorted(value, key=repr)
+    if (string := formatted(value)) is not None:
+        return string
+    raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: give a plain value, such as text")
+
+
+def public(value: Any) -> Any:
+    """Return the part of the defaults that may be saved for all processes.
+
+    That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
+    """
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return _without_secrets(plain(value, ""))
+    if hasattr(type(value), "model_dump"):
+        return dumped(value, secrets=False, exclude=_local(value) or None)
+    return _without_secrets(value) if isinstance(value, Mapping) else value
+
+
+def key_of(name: str, info: Any) -> str:
+    """Return the key under which a model writes a field."""
+    key: str = info.serialization_alias or info.alias or name
+    return key
+
+
+def _local(value: Any) -> Any:
+    """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
+    if isinstance(value, list | tuple | set | frozenset):
+        # A list is one value.
+        return any(map(_local, value))
+    if isinstance(value, Mapping):
+        entries = dict(value)
+    elif hasattr(type(value), "model_fields"):
+        entries = dict(iter(value))
+    elif dataclasses.is_dataclass(value):
+        entries = {field.name: getattr(value, field.name, None) for field in dataclasses.fields(value)}
+    else:
+        return False
+    local = {key: below for key, entry in entries.items() if (below := _local(entry))}
+    if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
+        # The model does not remember which source has set a field, and validators may compute others from it.
+        local |= {name: True for name, entry in entries.items() if not _has_class_default(value, name, entry)}
+    return local
+
+
+def _has_class_default(model: Any, name: str, value: object) -> bool:
+    info = type(model).model_fields.get(name)
+    if info is None or name in model.model_fields_set or getattr(info, "default_factory_takes_validated_data", False):
+        return False
+    return bool(value == info.get_default(call_default_factory=True))
+
+
+def _without_secrets(entries: Any) -> Any:
+    return {key: public(value) for key, value in entries.items() if not _is_secret(value)}
+
+
+def _is_secret(value: Any) -> bool:
+    if isinstance(value, list | tuple | set):
+        return any(map(_is_secret, value)) or _local(value)
+    return hasattr(value, "get_secret_value")
+
+
+def dumped(model: Any, *, secrets: bool = True, **options: Any) -> Any:
+    """Convert a pydantic model to values from which it can be read again, so without computed fields."""
+    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - installed wherever there are pydantic models
+
+    values = model.model_dump(round_trip=True, by_alias=True, **options)
+    return to_jsonable_python(_ready(values if secrets else _without_secrets(values)))
+
+
+def _ready(dumped: Any) -> Any:
+    """Convert what pydantic would convert wrongly.
+
+    It masks secrets, orders sets arbitrarily, and writes durations in ISO 8601, which Go cannot read.
+    """
+    if isinstance(dumped, timedelta):
+        return formatted(dumped)
+    if isinstance(dumped, dict):
+        return {key: _ready(value) for key, value in dumped.items()}
+    if isinstance(dumped, set | frozenset):
+        return sorted(map(_ready, dumped), key=repr)
+    if isinstance(dumped, list | tuple):
+        return list(map(_ready, dumped))
+    return _ready(dumped.get_secret_value()) if hasattr(dumped, "get_secret_value") else dumped

@@ -1,0 +1,114 @@
+"""A program's settings as the type that it has chosen: a dict, a dataclass or a pydantic model."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, without
+from gocore_etcd._internal.config.plain import dumped, public
+from gocore_etcd._internal.config.pydantic_model import add_excluded, validated
+from gocore_etcd._internal.config.typed import Annotation
+from gocore_etcd._internal.config.written import unwrapped
+from gocore_etcd._native import Document
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._internal.config.plain import Settings
+
+T = TypeVar("T", bound="Settings")
+
+
+class Form(Generic[T]):
+    """Converts documents to settings of one type."""
+
+    def __init__(self, op: str, declared: T | type[T]) -> None:
+        if isinstance(declared, type) and not has_fields(declared):
+            raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
+        defaults, required = defaults_of(declared) if isinstance(declared, type) else (declared, [])
+        self.initial: T = defaults
+        """The defaults as settings. Their required values are None."""
+        self.required: list[list[str]] = required
+        """The paths of the values without a default."""
+        self.defaults = self._without_required(defaults)
+        self.is_typed = not isinstance(defaults, Mapping)
+        self._kind = type(defaults) if self.is_typed else Mapping
+        self._read = _reader(defaults)
+        self.like: T = defaults
+        """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
+        if not required and (problem := self._problem_of_defaults()):
+            raise invalid(op, "defaults", problem)
+
+    def public_defaults(self) -> Document:
+        """Return the defaults that may be saved and shown."""
+        return self._without_required(public(self.initial))
+
+    def descriptions(self) -> list[tuple[str, str]]:
+        """Return the paths of the fields that have a description, each with it."""
+        return [(path, field.description) for path, field in all_fields(self.initial) if field.description]
+
+    def secrets(self) -> list[str]:
+        """Return the paths whose defaults must not be shown."""
+        shown = self.public_defaults().flat()
+        hidden = [path for path, value in self.defaults.flat().items() if shown.get(path) != value]
+        return hidden + [path for path, field in all_fields(self.initial) if field.is_secret]
+
+    def _without_required(self, settings: Settings) -> Document:
+        document = Document(settings)
+        return Document(without(document.nested(), self.required)) if self.required else document
+
+    def _problem_of_defaults(self) -> str:
+        """Return why the stored defaults could not be read again; empty if they can."""
+        try:
+            settings: Any = self.settings(self.defaults)
+        except ValueError as error:
+            return reason(error)
+        if hasattr(settings, "model_dump"):
+            unread = self.defaults.flat().keys() - Document(dumped(settings, exclude_unset=True)).flat().keys()
+            if unread:
+                return f"{min(unread)}: it is read by another alias than it is written"
+        return ""
+
+    def settings(self, document: Document, like: T | None = None) -> T:
+        """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
+        written = document._written()  # noqa: SLF001 - for this package
+        if self.is_typed:
+            add_excluded(written, self.like if like is None else like)
+        settings: T = self._read(written)
+        return settings
+
+    def check(self, argument: str, settings: object) -> None:
+        """Raise TypeError if settings have another type."""
+        if not isinstance(settings, self._kind):
+            raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
+
+
+def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
+    if isinstance(defaults, Mapping):
+        return unwrapped
+    kind: Any = type(defaults)
+    if hasattr(kind, "model_validate"):
+        # Fields that are written by name must also be readable by name. If an older pydantic cannot do that, `Form`
+        # refuses the defaults.
+        names = {"by_alias", "by_name"} & inspect.signature(kind.model_validate).parameters.keys()
+        options = dict.fromkeys(names, True)
+        return lambda written: validated(kind, written, options)
+    read = Annotation(kind, "").reader()
+    return lambda written: read(written, "")
+
+
+def has_values(error: BaseException) -> bool:
+    """Whether the text of an exception contains values, as pydantic's does."""
+    return hasattr(error, "error_count")
+
+
+def reason(error: BaseException) -> str:
+    """Return why settings were refused, without their values, which may be secrets."""
+    if has_values(error):
+        details: Any = error
+        errors = details.errors(include_url=False, include_input=False, include_context=False)
+        return "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in errors)
+    return str(error) or type(error).__name__

@@ -1,0 +1,108 @@
+"""The base class of configuration sources."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, TypeAlias
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared import lazy, lifetime
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._time import Timeout, request_limit
+
+if TYPE_CHECKING:
+    from gocore_etcd._config_source import ConfigChange, ConfigVersion
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.config.plain import Settings
+
+Limits: TypeAlias = tuple[int | None, int | None]
+
+
+class SourceBase:
+    """What all sources share, blocking and asyncio."""
+
+    def __init__(self, native: _native.ConfigSource, client: ClientBase | None = None) -> None:
+        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        self._client = client
+        self._native = native
+
+    def __repr__(self) -> str:
+        kind = type(self)
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._native.place!r}>"
+
+    def _load(self, timeout: Timeout) -> Call[_native.Document]:
+        op, native, nanos = "config.load", self._native, request_limit("config.load", timeout)
+        return Call(op, lambda: _native.config_load(native, nanos), same)
+
+    def _save(
+        self, document: _native.Document | Settings, if_revision: int | None, message: str, timeout: Timeout
+    ) -> Call[int]:
+        op, native, nanos = "config.save", self._native, request_limit("config.save", timeout)
+        if if_revision is not None and if_revision < 0:
+            raise invalid(op, "if_revision", "must not be negative")
+        wanted = document if isinstance(document, _native.Document) else _native.Document(document)
+        message = text(op, "message", message)
+        return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), same)
+
+    def _history(self, timeout: Timeout) -> Call[list[ConfigVersion]]:
+        op, native, nanos = "config.history", self._native, request_limit("config.history", timeout)
+        return Call(op, lambda: native.history(nanos), lazy.config_source.read_versions)
+
+    def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
+        op, native = "config.load_version", self._native
+        nanos, version = request_limit(op, timeout), _integer(op, "version", version)
+        return Call(op, lambda: native.load_version(nanos, version), same)
+
+    def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
+        op, native = "config.rollback", self._native
+        nanos, message = request_limit(op, timeout), text(op, "message", message)
+        version, if_revision = _integer(op, "version", version), _integer(op, "if_revision", if_revision)
+        return Call(op, lambda: native.rollback(nanos, version, if_revision, message), same)
+
+    def _forget_history(self, timeout: Timeout) -> Call[None]:
+        op, native, nanos = "config.forget_history", self._native, request_limit("config.forget_history", timeout)
+        return Call(op, lambda: native.forget_history(nanos), nothing)
+
+    def _changes(self) -> Events[ConfigChange]:
+        native = self._native
+        return Events(
+            self._client, "config.watch", lambda: _native.config_watch(native), lazy.config_source.read_change
+        )
+
+
+def _integer(op: str, argument: str, value: object) -> int | None:
+    if value is None:
+        return None
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise TypeError(f"{argument} must be int or None, not {type(value).__name__}")
+    if not 0 <= value < 2**63:
+        raise invalid(op, argument, "must not be negative, and must fit into 63 bits")
+    return value
+
+
+def history_limits(history: bool, max_versions: int | None, max_bytes: int | None) -> Limits | None:
+    """Return the limits of a history, or None if saves are not recorded."""
+    op = "config.source"
+    limits = _integer(op, "history_max_versions", max_versions), _integer(op, "history_max_bytes", max_bytes)
+    if not history and limits != (None, None):
+        raise invalid(op, "history", "must be True if a limit of the history is set")
+    return limits if history else None
+
+
+def in_etcd(
+    client: ClientBase, name: str, allow_nested_name: bool, history: Limits | None, timeout: Timeout
+) -> _native.ConfigSource:
+    """Return the native source of a configuration in etcd."""
+    op = "config.source"
+    native, limit = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    return _native.config_source(native, text(op, "name", name), allow_nested_name, history, limit)
+
+
+def in_file(path: str | os.PathLike[str], name: str) -> _native.ConfigSource:
+    """Return the native source of a YAML file."""
+    op = "config.file"
+    lifetime.start_threads(op)
+    return _native.config_file(os.fspath(path), text(op, "name", name))

@@ -1,0 +1,161 @@
+"""How a manager reads, validates and writes settings: sequences of calls, for the blocking API and asyncio."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable, Generator
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._errors import ConflictError, WrongContextError
+from gocore_etcd._internal.config.settings import Form, has_values, reason
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.handlers import decision, is_async
+from gocore_etcd._native import Document
+from gocore_etcd._time import DEFAULT_LIMIT, Remaining, request_limit
+
+if TYPE_CHECKING:
+    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._native import ConfigCandidate, ConfigGiven
+    from gocore_etcd._time import Timeout
+
+T = TypeVar("T", bound="Settings")
+R = TypeVar("R")
+
+Steps: TypeAlias = Generator[Call[Any], Any, R]
+"""The steps of a method, for both ways of waiting. It yields calls and receives their results."""
+
+UNLIMITED: Final = Remaining(DEFAULT_LIMIT)
+
+
+@dataclass(slots=True)
+class InForce(Generic[T]):
+    """Accepted settings and their document."""
+
+    document: Document
+    settings: T
+    is_complete: bool = True
+    """False for defaults that lack required values."""
+
+
+class ManagerSteps(Generic[T]):
+    """The settings in force, and the steps that replace them."""
+
+    _name: str
+    _native: _native.ConfigManager
+    _form: Form[T]
+    _validate: Callable[[T], object] | None
+
+    def get(self) -> T:
+        """Return the settings in force: the last accepted ones, or the defaults. Never waits.
+
+        All callers get the same object. To write other settings, change a copy (``dataclasses.replace``,
+        ``copy.deepcopy``).
+
+        A forked child sees the parent's last settings. To follow the sources there, create a new manager.
+
+        Raises:
+            WrongContextError: the class of the settings has required fields, and no settings were accepted yet.
+
+        """
+        in_force = self._in_force()
+        if not in_force.is_complete:
+            why = "the settings have required fields, and none were read yet: call read() or start_watch() first"
+            raise WrongContextError(f"config.get: wrong context: {why}", op="config.get", key=self._name)
+        return in_force.settings
+
+    def _reading(self, timeout: Timeout) -> Steps[T]:
+        yield from self._read(Remaining(request_limit("config.read", timeout)))
+        return self.get()
+
+    def _read(self, left: Remaining, *, watches: bool = False, waits: bool = False) -> Steps[None]:
+        op, native = "config.read", self._native
+        candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), same)
+        yield from self._deciding(candidate, left)
+
+    def _writing(self, settings: T, timeout: Timeout) -> Steps[None]:
+        yield from self._storing(settings, Remaining(request_limit("config.write", timeout)), self._native.given())
+
+    def _updating(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
+        if not callable(change) or is_async(change):
+            raise TypeError("change must be a plain function")
+        left = Remaining(request_limit("config.update", timeout))
+        while True:
+            yield from self._read(left)
+            given = self._native.given()
+            settings = copy.deepcopy(given.value.settings)
+            changed = change(settings)
+            with suppress(ConflictError):
+                yield from self._storing(settings if changed is None else changed, left, given, is_strict=True)
+                return self.get()
+            # Somebody else has succeeded meanwhile, so this is not repeated without end.
+
+    def _storing(
+        self,
+        settings: T,
+        left: Remaining,
+        given: ConfigGiven,
+        *,
+        is_strict: bool = False,
+    ) -> Steps[None]:
+        op, native = "config.write", self._native
+        self._form.check("settings", settings)
+        written = Document(settings)
+        # `settings` may be the object in force, changed in place. Restore that, in case the new settings are refused.
+        self._restore()
+        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, given, is_strict), same)
+        # If another layer overrides a written value, the settings to be stored differ from those to be in force: check
+        # both.
+        yield from self._deciding(candidate, left, None if written == candidate.document else written, settings)
+        self._form.like = settings
+
+    def _deciding(
+        self,
+        candidate: ConfigCandidate,
+        left: Remaining = UNLIMITED,
+        written: Document | None = None,
+        like: T | None = None,
+    ) -> Steps[None]:
+        """Put the candidate in force, or refuse it and raise the reason."""
+        try:
+            if written is not None:
+                self._judge(written, like)
+            judged = self._judge(candidate.document, like)
+        except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
+            why, cause = reason(error), None if has_values(error) else error
+        else:
+            document = judged.document
+            yield Call(
+                "config.write",
+                lambda: _native.config_accept(candidate, left(), document, judged),
+                nothing,
+            )
+            return
+        # Outside the `except` block. Otherwise the new exception would refer to the first one, whose text may contain
+        # values.
+        refusal = candidate.refuse(why)
+        try:
+            if not isinstance(refusal, _native.ConfigCandidate):
+                raise refusal from cause
+            yield from self._deciding(refusal, left)
+        finally:
+            # Their tracebacks refer to this frame, see `call.result`.
+            del cause, refusal
+
+    def _judge(self, document: Document, like: T | None) -> InForce[T]:
+        settings = self._form.settings(document, like)
+        if self._validate is not None and decision(self._validate(settings)) is False:
+            raise ValueError("the validator gave no reason")
+        return InForce(Document(settings), settings)
+
+    def _in_force(self) -> InForce[T]:
+        in_force: InForce[T] = self._native.get()
+        return in_force
+
+    def _restore(self) -> None:
+        """Undo changes that the program has made to the settings object in force."""
+        in_force = self._in_force()
+        if in_force.is_complete:
+            in_force.settings = self._form.settings(in_force.document, in_force.settings)

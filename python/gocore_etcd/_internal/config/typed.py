@@ -1,0 +1,295 @@
+"""Conversion of the values of a document to the types of a program's annotations.
+
+Scalars are converted as everywhere in this library; for example, text that is exactly a number fits a field for
+numbers. Names match regardless of case, ``_`` and ``-``.
+"""
+
+from __future__ import annotations
+
+import collections.abc
+import dataclasses
+import enum
+import types
+import typing
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import PurePath
+from typing import Any, Final, Literal, Optional, TypeAlias, Union
+
+from gocore_etcd._internal.config.names import Shape, fold, join, joined
+from gocore_etcd._internal.config.notation import NOTATIONS, parsed
+from gocore_etcd._internal.config.pydantic_model import validated
+from gocore_etcd._internal.config.written import Part, Plain, bare, collection, unwrapped
+from gocore_etcd._native import config_scalar
+
+Read: TypeAlias = Callable[[Any, str], Any]
+"""Converts a value, as ``written.py`` has it, to its type. The second argument is its path, for errors."""
+
+
+class UnfitError(ValueError):
+    """A value does not fit its field. The text has the path and types, not the value, which may be a secret."""
+
+    def __init__(self, path: str, wanted: str, value: object, *, is_text: bool = False) -> None:
+        """Create the error from the path, the expected type, the value, and whether a text would fit."""
+        value = bare(value)
+        found = "null" if value is None else "dict" if isinstance(value, dict) else type(value).__name__
+        # In YAML the value may have been written as `no` or `1.10`.
+        hint = ": write it in quotes" if is_text and isinstance(value, (bool, float)) else ""
+        super().__init__(f"{path}: expected {wanted}, found {found}{hint}")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Annotation:
+    """The type of a field, and the path of the field."""
+
+    kind: Any
+    path: str
+    known: dict[type, Read] = dataclasses.field(default_factory=dict)
+    """The readers of the dataclasses found so far. A dataclass may contain itself."""
+
+    def reader(self) -> Read:
+        """Return the function that converts values to this type.
+
+        Raises:
+            TypeError: a configuration cannot contain such values.
+
+        """
+        if hasattr(self.kind, "__supertype__"):
+            return self.of(self.kind.__supertype__)
+        make = _READERS.get(self.origin)
+        if make is not None:
+            return make(self)
+        for base, make in _CLASSES.items():
+            if isinstance(self.origin, type) and issubclass(self.origin, base):
+                return make(self)
+        if dataclasses.is_dataclass(self.kind):
+            return self.known.get(self.origin) or _dataclass(self)
+        if hasattr(self.kind, "model_validate"):
+            return lambda value, _: validated(self.kind, value, {})
+        raise self.unknown()
+
+    @property
+    def origin(self) -> Any:
+        """The type without its arguments."""
+        return typing.get_origin(self.kind) or self.kind
+
+    @property
+    def args(self) -> tuple[Any, ...]:
+        """The arguments of the type."""
+        return typing.get_args(self.kind)
+
+    def of(self, kind: Any, name: str = "") -> Read:
+        """Return the reader of a part of this type."""
+        return Annotation(kind, join(self.path, name), self.known).reader()
+
+    def unknown(self) -> TypeError:
+        """Create the exception for an unsupported type."""
+        name = getattr(self.kind, "__name__", self.kind)
+        return TypeError(f"{self.path}: a configuration cannot hold {name}: use a plain type, such as str")
+
+
+def _anything(_: Annotation) -> Read:
+    return lambda value, _: unwrapped(value)
+
+
+def _scalar(annotation: Annotation) -> Read:
+    kind = annotation.kind.__name__
+
+    def read(value: Any, path: str) -> Any:
+        if kind == "str" and isinstance(value, Plain) and value.value is not None:
+            return value.text
+        made = None if isinstance(value, dict | list) else config_scalar(bare(value), kind)
+        if made is None:
+            raise UnfitError(path, kind, value, is_text=kind == "str")
+        return made
+
+    return read
+
+
+def _none(_: Annotation) -> Read:
+    return lambda value, path: _choice([None], value, path)
+
+
+def _literal(annotation: Annotation) -> Read:
+    choices = list(annotation.args)
+    return lambda value, path: _choice(choices, value, path)
+
+
+def _choice(choices: list[Any], value: Any, path: str) -> Any:
+    """Return the choice that equals the value, else the one with the same text, as in environment variables."""
+    found = bare(value)
+    for choice in choices:
+        if type(choice) is type(found) and choice == found:
+            return choice
+    text = value.text if isinstance(value, Plain) else ""
+    if not text and not isinstance(value, dict | list):
+        text = config_scalar(found, "str") or ""
+    for choice in choices if text and found is not None else ():
+        if choice is not None and fold(str(choice)) == fold(text):
+            return choice
+    wanted = " or ".join("null" if choice is None else str(choice) for choice in choices)
+    raise UnfitError(path, wanted, value, is_text=any(isinstance(choice, str) for choice in choices))
+
+
+def _enum(annotation: Annotation) -> Read:
+    kind = annotation.origin
+    choices = [member.value for member in kind]
+
+    def read(value: Any, path: str) -> Any:
+        # Outside an `except` block. Otherwise the new exception would refer to the first one, whose text contains the
+        # value.
+        with suppress(ValueError):
+            return kind(bare(value))
+        return kind(_choice(choices, value, path))
+
+    return read
+
+
+def _path(annotation: Annotation) -> Read:
+    text = annotation.of(str)
+    return lambda value, path: annotation.origin(text(value, path))
+
+
+def _notation(annotation: Annotation) -> Read:
+    def read(value: Any, path: str) -> Any:
+        found = value.text if isinstance(value, Plain) else bare(value)
+        made = parsed(annotation.kind, str(found)) if type(found) in {str, int, float} else None
+        if made is None:
+            raise UnfitError(path, NOTATIONS[annotation.kind][1], value)
+        return made
+
+    return read
+
+
+def _union(annotation: Annotation) -> Read:
+    readers = [(typing.get_origin(kind) or kind, annotation.of(kind)) for kind in annotation.args]
+    is_optional = type(None) in annotation.args
+
+    def read(value: Any, path: str) -> Any:
+        if is_optional and isinstance(value, Part) and value.is_cleared:
+            return None
+        # Try the value's own type first: for `int | str`, the text "1" stays text.
+        found = type(bare(value))
+        ordered = [each for _, each in sorted(readers, key=lambda reader: reader[0] is not found)]
+        for each in ordered:
+            with suppress(ValueError):
+                return each(value, path)
+        # No type fits. Raise the error of the first.
+        return ordered[0](value, path)
+
+    return read
+
+
+def _list(annotation: Annotation) -> Read:
+    make = {tuple: tuple, set: set, frozenset: frozenset, collections.abc.Set: frozenset}.get(annotation.origin, list)
+    kinds = [kind for kind in annotation.args if kind is not Ellipsis] or [Any]
+    is_fixed = make is tuple and Ellipsis not in annotation.args and bool(annotation.args)
+    readers = [annotation.of(kind) for kind in kinds]
+
+    def read(value: Any, path: str) -> Any:
+        # A key without a value (`hosts:`) means an empty list.
+        items = collection(value)
+        items = [] if items is None else items
+        if not isinstance(items, list) or (is_fixed and len(items) != len(readers)):
+            raise UnfitError(path, f"list of {len(readers)}" if is_fixed else "list", value)
+        each = readers if is_fixed else readers * len(items)
+        return make(each[index](item, f"{path}[{index}]") for index, item in enumerate(items))
+
+    return read
+
+
+def _dict(annotation: Annotation) -> Read:
+    keys, values = annotation.args or (str, Any)
+    if keys not in {str, Any}:
+        raise TypeError(f"{annotation.path}: the keys of a configuration are str")
+    each = annotation.of(values)
+    shape = Shape.of([values])
+
+    def read(value: Any, path: str) -> Any:
+        entries = collection(value)
+        entries = {} if entries is None else entries
+        if not isinstance(entries, dict):
+            raise UnfitError(path, "dict", value)
+        return dict(_entries(dict(joined(entries, shape, path)), each, path, ""))
+
+    return read
+
+
+def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iterator[tuple[str, Any]]:
+    """Yield the entries of a dict. Dots in a key of etcd belong to the name of an entry if no map fits there."""
+    for key, entry in entries.items():
+        name = join(above, key)
+        is_divided = isinstance(entry, Part) and entry.from_dots
+        try:
+            read = each(entry, join(path, name))
+        except UnfitError:
+            if not is_divided:
+                raise
+        else:
+            yield name, read
+            continue
+        yield from _entries(entry, each, path, name)
+
+
+class _Fields:
+    """Creates instances of a dataclass."""
+
+    def __init__(self, kind: Any) -> None:
+        self._kind = kind
+        self._readers: dict[str, Read] = {}
+        self._names: dict[str, str] = {}
+        self._needed: list[str] = []
+
+    def add(self, field: dataclasses.Field[Any], reader: Read) -> None:
+        """Add a field."""
+        self._readers[field.name] = reader
+        self._names.setdefault(fold(field.name), field.name)
+        if field.default is field.default_factory is dataclasses.MISSING:
+            self._needed.append(field.name)
+
+    def __call__(self, value: Any, path: str) -> Any:
+        """Create an instance. Values without a field are ignored."""
+        # A key without a value (`server:`) means an empty dict.
+        entries = collection(value)
+        entries = {} if entries is None else entries
+        if not isinstance(entries, dict):
+            raise UnfitError(path, "dict", value)
+        given = {}
+        for key, entry in entries.items():
+            name = key if key in self._readers else self._names.get(fold(key))
+            if name is not None and (name == key or name not in entries):
+                given[name] = self._readers[name](entry, join(path, key))
+        for name in self._needed:
+            if name not in given:
+                raise ValueError(f"{join(path, name)}: is missing")
+        return self._kind(**given)
+
+
+def _dataclass(annotation: Annotation) -> Read:
+    kind = annotation.origin
+    fields = annotation.known[kind] = _Fields(kind)
+    try:
+        hints = typing.get_type_hints(kind)
+    except NameError as error:
+        raise TypeError(f"the annotations of {kind.__name__} cannot be read: {error}") from error
+    for field in dataclasses.fields(kind):
+        if field.init:
+            # Many programs write `name: str = None`.
+            hint = hints[field.name] if field.default is not None else Optional[hints[field.name]]  # noqa: UP045
+            fields.add(field, annotation.of(hint, field.name))
+    return fields
+
+
+_READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {
+    **dict.fromkeys([Any, object], _anything),
+    **dict.fromkeys([bool, int, float, str], _scalar),
+    **dict.fromkeys(NOTATIONS, _notation),
+    type(None): _none,
+    Literal: _literal,
+    **dict.fromkeys([Union, types.UnionType], _union),
+    **dict.fromkeys([list, tuple, set, frozenset], _list),
+    **dict.fromkeys([collections.abc.Sequence, collections.abc.Collection, collections.abc.Set], _list),
+    **dict.fromkeys([dict, collections.abc.Mapping, collections.abc.MutableMapping], _dict),
+}
+
+_CLASSES: Final[dict[type, Callable[[Annotation], Read]]] = {enum.Enum: _enum, PurePath: _path}

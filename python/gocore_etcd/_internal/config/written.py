@@ -1,0 +1,67 @@
+"""Values of a document together with how they were written. Native code makes them for ``typed.py``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Plain:
+    """A null, boolean or number that was written without quotes. Where a text belongs, it is the text."""
+
+    value: Any
+    text: str
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Variable:
+    """The text of an environment variable that is also a list or a dict, where the type is not known."""
+
+    text: str
+    parsed: Any
+
+
+class Part(dict[str, Any]):
+    """A map of a document."""
+
+    __slots__ = ("from_dots", "is_cleared")
+
+    def __init__(self, entries: dict[str, Any], from_dots: bool, is_cleared: bool) -> None:
+        """Create the map from its entries.
+
+        Args:
+            entries: the entries.
+            from_dots: whether the map comes only from dots in a key of etcd. Where no map belongs, the dots are a part
+                of the name of an entry.
+            is_cleared: whether a higher layer has ``null`` in its place. Then it is None, if its field accepts that.
+
+        """
+        super().__init__(entries)
+        self.from_dots = from_dots
+        self.is_cleared = is_cleared
+
+
+def bare(value: Any) -> Any:
+    """Return a value without its text. The content of a list or dict stays as it is."""
+    if isinstance(value, Variable):
+        return value.text
+    return value.value if isinstance(value, Plain) else value
+
+
+def collection(value: Any) -> Any:
+    """Return a value where a list or a dict belongs."""
+    if isinstance(value, Variable):
+        return value.parsed
+    return None if isinstance(value, Plain) and value.value is None else value
+
+
+def unwrapped(value: Any) -> Any:
+    """Return a value and its whole content as new plain values."""
+    if isinstance(value, Part) and value.is_cleared:
+        return None
+    if isinstance(value, dict):
+        return {key: unwrapped(entry) for key, entry in value.items()}
+    if isinstance(value, list):
+        return list(map(unwrapped, value))
+    return bare(value)

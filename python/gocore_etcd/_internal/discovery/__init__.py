@@ -1,0 +1,1 @@
+"""Discovery of services, and calls to their instances."""

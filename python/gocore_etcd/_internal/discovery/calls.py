@@ -1,0 +1,210 @@
+"""Calls that find the instances of services."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, TypeAlias
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text, texts
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import decision
+from gocore_etcd._time import Seconds, limit, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from gocore_etcd._discovery import Instances, ServiceEvent
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.discovery.service_call import FailureRule, ServiceCall
+    from gocore_etcd._registry import Descriptor
+    from gocore_etcd._time import Timeout
+
+Where: TypeAlias = Mapping[str, str] | Callable[["Descriptor"], object]
+"""Which instances may be picked."""
+
+
+def discover(client: ClientBase, name: str, timeout: Timeout) -> Call[Instances]:
+    """List the instances of a service."""
+    op = "discovery.discover"
+    native, service, nanos = client._connected(op), text(op, "name", name), request_limit(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.discovery_discover(native, nanos, service), lazy.discovery.read_instances)
+
+
+def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
+    """List the names of all services."""
+    op = "discovery.services"
+    native, nanos = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.discovery_services(native, nanos), same)
+
+
+def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
+    """Start watching a service."""
+    op = "discovery.watch"
+    native, service = client._connected(op), text(op, "name", name)  # noqa: SLF001
+    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.read_event)
+
+
+def _deciding(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
+    return lambda instance: decision(where(instance))
+
+
+class ServiceViewBase:
+    """What blocking and asyncio views share."""
+
+    def __init__(self, client: ClientBase, name: str, keep_last: Seconds) -> None:
+        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        self._client = client
+        self._name = text("discovery.view", "name", name)
+        nanos = nanoseconds("discovery.view", "keep_last", keep_last)
+        self._native = _native.discovery_view(client._connected("discovery.view"), name, nanos)  # noqa: SLF001
+
+    def instances(self) -> list[Descriptor]:
+        """Return the last known instances, sorted by id. Sends nothing and never waits.
+
+        The list is empty before the first read; :meth:`wait_synced` waits for that.
+        """
+        return self._native.instances()
+
+    def pick(
+        self,
+        *,
+        where: Where | None = None,
+        prefer: Mapping[str, str] | None = None,
+        key: str | None = None,
+        weighted: bool = False,
+    ) -> Descriptor | None:
+        """Return the instances in turn (round robin); None if there are none. Sends nothing and never waits.
+
+        Each thread has its turn, so the instance after a failed call is another one. The turns start at a random
+        instance, so that the clients of a fleet do not all call the same instance first. Instances with reported
+        failures are avoided, see :meth:`report_failure`.
+
+        Args:
+            where: only some instances: with ``{"zone": "a"}`` those whose metadata has all these entries, with a
+                function those for which it returns a true value. It is called with every instance.
+            prefer: prefer the instances whose metadata has all these entries. The others are the fallback: they are
+                chosen while no preferred one is listed, or all of those are avoided.
+            key: choose the instance by this text instead of in turn (consistent hashing). Every process, in every
+                language, chooses the same one. When an instance comes or goes, only the keys that it gets or had go to
+                another instance.
+            weighted: give each instance a share of the calls, or of the keys, that is proportional to its metadata
+                entry ``weight``: a number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it
+                counts as 1 too, and the log has a warning.
+
+        """
+        if where is None and prefer is None and key is None and not weighted:
+            return self._native.pick()
+        call = self._begin_call(where, prefer, key, weighted=weighted)
+        return None if call is None else call.instance()
+
+    def call(
+        self,
+        *,
+        where: Where | None = None,
+        prefer: Mapping[str, str] | None = None,
+        key: str | None = None,
+        weighted: bool = False,
+        failure_if: FailureRule | None = None,
+    ) -> ServiceCall:
+        """Call an instance: ``with view.call() as instance:`` picks one, and reports whether the call has succeeded.
+
+        ``async with`` does the same. Connection errors and timeouts in the block count as failures of the instance,
+        also as the cause of another exception. Other exceptions, and the cancellation of a task, report nothing. All
+        exceptions are passed on; call again for another instance.
+
+        A block that ends without an exception is a success, unless a failure of the instance was reported after the
+        block began: by another call, or with :meth:`report_failure` inside the block.
+
+        Args:
+            where: as in :meth:`pick`.
+            prefer: as in :meth:`pick`.
+            key: as in :meth:`pick`.
+            weighted: as in :meth:`pick`.
+            failure_if: which other exceptions are failures, such as an HTTP status of 503: a class of exceptions, a
+                tuple of them, or a function that gets the exception and returns a true value.
+
+        Raises:
+            UnavailableError: there is no instance. The block does not run.
+
+        """
+        return lazy.service_call.ServiceCall(
+            self, lambda: self._begin_call(where, prefer, key, weighted=weighted), failure_if
+        )
+
+    def _begin_call(
+        self, where: Where | None, prefer: Mapping[str, str] | None, key: str | None, *, weighted: bool
+    ) -> _native.ServiceCall | None:
+        op, required, function = "discovery.pick", {}, None
+        if callable(where):
+            function = _deciding(where)
+        elif where is not None:
+            if not isinstance(where, Mapping):
+                raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
+            required = texts(op, "where", where)
+        preferred = {} if prefer is None else texts(op, "prefer", prefer)
+        name = None if key is None else text(op, "key", key)
+        return self._native.call((required, preferred), function, name, bool(weighted))
+
+    def report_failure(self, instance: Descriptor) -> None:
+        """Report that a call of this instance has failed, because it could not be reached or did not answer.
+
+        Picks avoid it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries
+        it, and another one every 20 s, until :meth:`report_success` or until it is registered anew. If all instances
+        are avoided, all are returned again.
+
+        This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at
+        this address. Sends nothing and never waits.
+        """
+        self._report(instance, succeeded=False)
+
+    def report_success(self, instance: Descriptor) -> None:
+        """Report that a call of this instance has succeeded, which ends the effect of :meth:`report_failure`.
+
+        It does so even if the call began before the failure. :meth:`call` tells these cases apart.
+        """
+        self._report(instance, succeeded=True)
+
+    def _report(self, instance: Descriptor, *, succeeded: bool) -> None:
+        if not isinstance(instance, lazy.registry.Descriptor):
+            raise TypeError(f"instance must be a Descriptor, not {type(instance).__name__}")
+        self._native.report(instance.name, instance.id, instance.address, succeeded)
+
+    @property
+    def revision(self) -> int:
+        """The revision of the store up to which the list contains all changes; 0 before the first read."""
+        return self._native.revision
+
+    def keeps_last(self) -> bool:
+        """Whether etcd has no instance any more, and the list shows the last ones: see ``keep_last`` of the client."""
+        return self._native.keeps_last()
+
+    def age(self) -> float:
+        """Return for how many seconds changes may have been missing from the list; 0 while they arrive at once.
+
+        While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep
+        calling them.
+        """
+        return self._native.age()
+
+    def close(self) -> None:
+        """Close the view, and end its handlers and the calls that wait for it. Never waits. Idempotent."""
+        self._native.close()
+
+    def __repr__(self) -> str:
+        kind = type(self)
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._name!r}>"
+
+    def _wait_synced(self, min_instances: int, timeout: Timeout) -> Call[None]:
+        op, native = "discovery.wait_synced", self._native
+        if not isinstance(min_instances, int):
+            raise TypeError(f"min_instances must be int, not {type(min_instances).__name__}")
+        if min_instances < 0:
+            raise invalid(op, "min_instances", "must not be below 0")
+        nanos = limit(op, timeout)
+        return Call(op, lambda: _native.view_wait_synced(native, nanos, min_instances), nothing)
+
+    def _changes(self) -> Events[list[Descriptor]]:
+        native = self._native
+        return Events(self._client, "discovery.view", lambda: _native.view_changes(native), same)

@@ -1,0 +1,137 @@
+"""A call of a service: picks an instance, and reports whether it could be reached."""
+
+from __future__ import annotations
+
+import errno
+import logging
+import sys
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+from gocore_etcd._errors import EtcdError, UnavailableError
+from gocore_etcd._internal.shared.handlers import decision
+from gocore_etcd._internal.shared.log import say
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from types import TracebackType
+
+    from gocore_etcd import _native
+    from gocore_etcd._internal.discovery.calls import ServiceViewBase
+    from gocore_etcd._registry import Descriptor
+
+FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | Callable[[Any], object]
+"""Which exceptions are failures of an instance, besides connection errors and timeouts."""
+
+UNREACHABLE: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
+"""Errors of the network for which Python has no ConnectionError."""
+
+FAILURES: Final = {
+    "socket": ("gaierror",),
+    "ssl": ("SSLEOFError", "SSLZeroReturnError"),
+    "http.client": ("IncompleteRead",),
+    "aiohttp": ("ClientConnectionError", "ClientPayloadError"),
+    "httpx": ("NetworkError", "RemoteProtocolError", "TimeoutException"),
+}
+"""Exceptions of other modules that are no ConnectionError or TimeoutError, and have none as their cause."""
+
+
+class ServiceCall:
+    """A call of one instance, for ``with`` and ``async with``. Created by ``ServiceView.call()``."""
+
+    def __init__(
+        self, view: ServiceViewBase, begin: Callable[[], _native.ServiceCall | None], failure_if: FailureRule | None
+    ) -> None:
+        self._view = view
+        self._begin = begin
+        self._rule = None if failure_if is None else as_function(failure_if)
+        self._call: _native.ServiceCall | None = None
+        self._earlier: BaseException | None = None
+
+    def __enter__(self) -> Descriptor:
+        self._earlier = sys.exception()
+        self._call = self._begin()
+        if self._call is None:
+            op, key = "discovery.call", self._view._native.key  # noqa: SLF001
+            message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
+            raise UnavailableError(message, op=op, key=key, retryable=True)
+        return self._call.instance()
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        call, self._call = self._call, None
+        earlier, self._earlier = self._earlier, None
+        if call is None:
+            return
+        if error is None:
+            call.report(succeeded=True)
+        elif any(map(is_failure, causes(error, earlier))) or any(map(self._breaks_rule, members(error))):
+            call.report(succeeded=False)
+
+    def _breaks_rule(self, error: BaseException) -> bool:
+        if self._rule is None or not isinstance(error, Exception):
+            return False
+        try:
+            return bool(decision(self._rule(error)))
+        except Exception:  # noqa: BLE001 - it must not replace the exception of the block
+            say(logging.ERROR, "failure_if of a call raised", trace=True)
+            return False
+
+    async def __aenter__(self) -> Descriptor:
+        return self.__enter__()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.__exit__(kind, error, trace)
+
+
+def as_function(rule: FailureRule) -> Callable[[Exception], object]:
+    """Check a rule, and return it as a function."""
+    if callable(rule) and not isinstance(rule, type):
+        return rule
+    classes = rule if isinstance(rule, tuple) else (rule,)
+    if not all(isinstance(each, type) and issubclass(each, Exception) for each in classes):
+        raise TypeError(f"failure_if must be a function, a class of exceptions or a tuple of them, not {rule!r}")
+    return lambda error: isinstance(error, classes)
+
+
+def members(error: BaseException) -> Iterator[BaseException]:
+    """Yield the exception or, for a group such as that of ``asyncio.TaskGroup``, each exception in it."""
+    if isinstance(error, BaseExceptionGroup):
+        for each in error.exceptions:
+            yield from members(each)
+    else:
+        yield error
+
+
+def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:
+    """Yield the exception, its causes and the members of groups, but none from before the call, and none of etcd."""
+    seen: set[int] = set()
+    pending: list[BaseException | None] = [error]
+    while pending:
+        each = pending.pop()
+        if each is None or each is earlier or isinstance(each, EtcdError) or id(each) in seen:
+            continue
+        yield each
+        seen.add(id(each))
+        pending.append(each.__cause__ or (None if each.__suppress_context__ else each.__context__))
+        if isinstance(each, BaseExceptionGroup):
+            pending.extend(each.exceptions)
+
+
+def is_failure(error: BaseException) -> bool:
+    """Whether an instance could not be reached or did not answer."""
+    if isinstance(error, ConnectionError | TimeoutError | EOFError):
+        return True
+    if isinstance(error, OSError) and error.errno in UNREACHABLE:
+        return True
+    # Only modules that were imported can have raised it.
+    for module, names in FAILURES.items():
+        if any(isinstance(error, getattr(sys.modules.get(module), name, ())) for name in names):
+            return True
+    grpc = sys.modules.get("grpc")
+    if grpc is not None and isinstance(error, grpc.RpcError) and hasattr(error, "code"):
+        return error.code() in {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED}
+    return False

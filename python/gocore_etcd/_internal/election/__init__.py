@@ -1,0 +1,1 @@
+"""Elections, candidacies and ``run_as_leader``."""

@@ -1,0 +1,118 @@
+"""Calls for elections."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import Subscription
+from gocore_etcd._internal.shared.held import OwnedBase, at_once
+from gocore_etcd._time import Seconds, Timeout, limit, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._election import Leader
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._native import Leadership as NativeLeadership
+
+L = TypeVar("L", bound="LeadershipBase")
+
+
+class LeadershipBase(OwnedBase):
+    """What blocking and asyncio leaderships share."""
+
+    _op = "election"
+    _release_op = "election.resign"
+    _states = ("leads", "not leading")
+    _native: NativeLeadership
+
+    @property
+    def identity(self) -> str:
+        """The identity of this leader: what it proclaimed last; before that, the identity it campaigned with."""
+        return self._native.identity
+
+    def is_leader(self) -> bool:
+        """Return whether this leadership is held. Compares clocks, sends nothing and never waits.
+
+        A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False.
+        """
+        return self._native.is_held()
+
+    def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
+        op, native = "election.proclaim", self._native
+        name, nanos = text(op, "identity", identity), request_limit(op, timeout)
+        return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), nothing)
+
+    def _leader(self, timeout: Timeout) -> Call[Leader | None]:
+        op, native, nanos = "election.leader", self._native, request_limit("election.leader", timeout)
+        return Call(op, lambda: _native.leadership_leader(native, nanos), lazy.election.read_leader)
+
+    def _observe(self) -> Events[Leader | None]:
+        native = self._native
+        return Events(
+            self._client, "election.observe", lambda: _native.leadership_observe(native), lazy.election.read_leader
+        )
+
+
+class ObservationBase:
+    """What all kinds of observations share."""
+
+    _events: Events[Leader | None]
+
+    def is_current(self) -> bool:
+        """Return whether changes arrive as they happen. Sends nothing and never waits.
+
+        False before the first answer, and while etcd is unavailable or denies access. Then somebody else may already
+        lead.
+        """
+        return self._events.is_current()
+
+
+class Observer(ObservationBase, Subscription):
+    """A handler that is called with each leader. This :class:`Subscription` can also tell whether it is current."""
+
+    def __init__(
+        self, events: Events[Leader | None], handler: Callable[[Leader | None], object], runner: Runner
+    ) -> None:
+        super().__init__(events, handler, runner)
+        self._events = events
+
+
+def campaign(  # noqa: PLR0917
+    client: ClientBase,
+    make: Callable[[ClientBase, _native.Leadership], L],
+    key: str,
+    identity: str,
+    ttl: Seconds,
+    timeout: Timeout,
+) -> Call[L]:
+    """Campaign for a leadership, or try once if the timeout is 0."""
+    op = "election.campaign"
+    native, name, shown = client._connected(op), text(op, "key", key), text(op, "identity", identity)  # noqa: SLF001
+    nanos, ttl_nanos = limit(op, timeout), nanoseconds(op, "ttl", ttl)
+    made = partial(make, client)
+    if nanos != 0:
+        return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), made)
+    finish = at_once(op, name, "somebody else leads or campaigns", made)
+    return Call(op, lambda: _native.election_try_campaign(native, name, shown, ttl_nanos), finish)
+
+
+def leader(client: ClientBase, key: str, timeout: Timeout) -> Call[Leader | None]:
+    """Read who leads."""
+    op = "election.leader"
+    native, name, nanos = client._connected(op), text(op, "key", key), request_limit(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.election_leader(native, nanos, name), lazy.election.read_leader)
+
+
+def observe(client: ClientBase, key: str) -> Events[Leader | None]:
+    """Start observing who leads."""
+    op = "election.observe"
+    native, name = client._connected(op), text(op, "key", key)  # noqa: SLF001
+    return Events(client, op, lambda: _native.election_observe(native, name), lazy.election.read_leader)

@@ -1,0 +1,56 @@
+"""Candidacies: campaigning in the background."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gocore_etcd import _native
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.held import ReleasableBase
+from gocore_etcd._time import Seconds, nanoseconds
+
+if TYPE_CHECKING:
+    from gocore_etcd._election import CandidacyState
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._native import Candidacy as NativeCandidacy
+
+
+class CandidacyBase(ReleasableBase):
+    """What blocking and asyncio candidacies share."""
+
+    _release_op = "candidacy.resign"
+    _native: NativeCandidacy
+
+    @property
+    def key(self) -> str:
+        """The full key of the election, ``{prefix}/elections/{key}``, without the candidate's part."""
+        return self._native.key
+
+    @property
+    def state(self) -> CandidacyState:
+        """The current state. ``Leading`` is as exact as :meth:`is_leader`. Never waits."""
+        return lazy.election.read_state(self._native.state)
+
+    def is_leader(self) -> bool:
+        """Return whether it leads now. Compares clocks, sends nothing and never waits."""
+        return self._native.is_leader()
+
+    def _shown(self) -> str:
+        return f"{self.key!r} {'leads' if self.is_leader() else 'not leading'}"
+
+    def _news(self) -> Events[CandidacyState]:
+        native = self._native
+        states = Events(
+            self._client, "election.candidacy", lambda: _native.candidacy_news(native), lazy.election.read_state
+        )
+        states.is_urgent = True
+        return states
+
+
+def begin(client: ClientBase, key: str, identity: str, ttl: Seconds) -> _native.Candidacy:
+    """Start campaigning in the background."""
+    op = "election.candidacy"
+    native, name, shown = client._connected(op), text(op, "key", key), text(op, "identity", identity)  # noqa: SLF001
+    return _native.election_candidacy(native, name, shown, nanoseconds(op, "ttl", ttl))

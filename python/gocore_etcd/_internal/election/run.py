@@ -1,0 +1,52 @@
+"""What the blocking and the asyncio version of ``run_as_leader`` share."""
+
+from __future__ import annotations
+
+import logging
+from typing import Final
+
+from gocore_etcd._errors import EtcdError, LostError
+from gocore_etcd._internal.shared.log import say
+
+_MIN_PAUSE: Final = 0.05
+_MAX_PAUSE: Final = 2.0
+
+
+class Backoff:
+    """The pauses between runs of the work, and between attempts to campaign or to resign.
+
+    Without them, work that ends at once would win and resign all the time. After a short run, the pause is twice as
+    long as the one before. After a long run there is none.
+    """
+
+    def __init__(self) -> None:
+        self._next = _MIN_PAUSE
+
+    def after(self, run: float) -> float:
+        """Return how long to wait after a run that took ``run`` seconds, in seconds, with jitter."""
+        if run >= _MAX_PAUSE:
+            self._next = _MIN_PAUSE
+            return 0.0
+        import random  # noqa: PLC0415 - it takes a millisecond
+
+        pause, self._next = self._next, min(2 * self._next, _MAX_PAUSE)
+        return min(pause * random.uniform(0.9, 1.1), _MAX_PAUSE)  # noqa: S311
+
+
+def is_temporary(failure: EtcdError) -> bool:
+    """Return whether a campaign or a release should be tried again: etcd is unavailable, or the session was lost."""
+    if not failure.retryable and not isinstance(failure, LostError):
+        return False
+    say(logging.DEBUG, "trying again after a failure: %s", failure)
+    return True
+
+
+def was_lost(failure: EtcdError) -> bool:
+    """Return whether resigning failed because the leadership had been lost before. Other failures do not matter.
+
+    The work is done anyway, and the leadership is released in the background.
+    """
+    if isinstance(failure, LostError):
+        return True
+    say(logging.DEBUG, "resigning after the work failed: %s", failure)
+    return False

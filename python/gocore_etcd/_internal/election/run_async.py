@@ -1,0 +1,98 @@
+"""The asyncio version of ``run_as_leader``."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd._election import AGAIN, Again
+from gocore_etcd._errors import EtcdError, LostError
+from gocore_etcd._internal.election.run import Backoff, is_temporary, was_lost
+from gocore_etcd._internal.shared.handlers import Once, Subscription
+from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from gocore_etcd.aio.election import Leadership
+
+T = TypeVar("T")
+
+
+async def run(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Leadership], Awaitable[T | Again]]) -> T:
+    """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
+    backoff = Backoff()
+    while True:
+        leadership = await _retry(campaign)
+        begun = time.monotonic()
+        try:
+            value = await _while_leading(leadership, work)
+        except LostError:
+            # Usually the work ended because the leadership was lost. Otherwise it lost something else, and the caller
+            # must know.
+            if not await _resign(leadership):
+                raise
+        except (Exception, asyncio.CancelledError) as error:
+            await _resign(leadership, error)
+            raise
+        else:
+            if isinstance(value, Again):
+                # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
+                # the session lives.
+                await _retry(partial(_give_back, leadership))
+            elif not await _resign(leadership):
+                return value
+        await asyncio.sleep(backoff.after(time.monotonic() - begun))
+
+
+async def _retry(attempt: Callable[[], Awaitable[T]]) -> T:
+    backoff = Backoff()
+    while True:
+        begun = time.monotonic()
+        try:
+            return await attempt()
+        except EtcdError as failure:
+            if not is_temporary(failure):
+                raise
+        await asyncio.sleep(backoff.after(time.monotonic() - begun))
+
+
+async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Awaitable[T | Again]]) -> T | Again:
+    """Await the work in this task. Cancel it when the leadership is lost or its client is closed.
+
+    Work that resigns the leadership itself is not cancelled.
+    """
+    loop = asyncio.get_running_loop()
+    try:
+        # `asyncio.timeout` cancels the work and can tell that from a cancellation of this task by others. It has no
+        # deadline until the leadership is lost.
+        async with asyncio.timeout(None) as limit:
+
+            def over(lost: bool) -> None:
+                if lost or leadership._client._closing:  # noqa: SLF001
+                    limit.reschedule(loop.time())
+
+            with Subscription(Once(leadership._loss(None)), over, IN_LOOP).begin():  # noqa: SLF001
+                return await work(leadership)
+    except TimeoutError as error:
+        if limit.expired() and isinstance(error.__cause__, asyncio.CancelledError):
+            return AGAIN
+        raise
+
+
+async def _give_back(leadership: Leadership) -> None:
+    with suppress(LostError):
+        await leadership.resign()
+
+
+async def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
+    """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
+    try:
+        with leadership._leaving(body) as timeout:  # noqa: SLF001
+            await leadership.resign(timeout=timeout)
+    except EtcdError as failure:
+        return was_lost(failure)
+    return False

@@ -1,0 +1,73 @@
+"""The blocking version of ``run_as_leader``."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd._errors import EtcdError, LostError
+from gocore_etcd._internal.election.run import Backoff, is_temporary, was_lost
+from gocore_etcd._internal.shared import lazy
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._election import Again
+    from gocore_etcd.election import Leadership
+
+T = TypeVar("T")
+
+
+def run(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Again]) -> T:
+    """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
+    backoff = Backoff()
+    while True:
+        leadership = _retry(campaign)
+        begun = time.monotonic()
+        try:
+            value = work(leadership)
+        except LostError:
+            # Usually the work ended because the leadership was lost. Otherwise it lost something else, and the caller
+            # must know.
+            if not _resign(leadership):
+                raise
+        except BaseException as error:
+            _resign(leadership, error)
+            raise
+        else:
+            if isinstance(value, lazy.election.Again):
+                # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
+                # the session lives.
+                _retry(partial(_give_back, leadership))
+            elif not _resign(leadership):
+                return value
+        time.sleep(backoff.after(time.monotonic() - begun))
+
+
+def _retry(attempt: Callable[[], T]) -> T:
+    backoff = Backoff()
+    while True:
+        begun = time.monotonic()
+        try:
+            return attempt()
+        except EtcdError as failure:
+            if not is_temporary(failure):
+                raise
+        time.sleep(backoff.after(time.monotonic() - begun))
+
+
+def _give_back(leadership: Leadership) -> None:
+    with suppress(LostError):
+        leadership.resign()
+
+
+def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
+    """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
+    try:
+        with leadership._leaving(body) as timeout:  # noqa: SLF001
+            leadership.resign(timeout=timeout)
+    except EtcdError as failure:
+        return was_lost(failure)
+    return False

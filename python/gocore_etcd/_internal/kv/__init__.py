@@ -1,0 +1,1 @@
+"""Keys and values, views of them, and published keys."""

@@ -1,0 +1,134 @@
+"""Calls for keys and values."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
+from gocore_etcd._internal.shared.call import Call, same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.held import OwnedBase
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import limit as wait_limit
+from gocore_etcd._txn import (
+    Listing,
+    Op,
+    PutResult,
+    Range,
+    TxnResult,
+    as_range,
+    read_listing,
+    read_put,
+    read_txn,
+    revision_number,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.lease.calls import LeaseBase
+    from gocore_etcd._internal.watch import WatchUpdate
+    from gocore_etcd._native import KeyValue
+    from gocore_etcd._txn import Compare
+
+P = TypeVar("P")
+
+
+class KvBase:
+    """What blocking and asyncio access to keys share."""
+
+    def __init__(self, client: ClientBase) -> None:
+        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        self._client = client
+        self._native = client._connected("kv")  # noqa: SLF001
+
+    def _get(self, key: Key, revision: int, serializable: bool, timeout: Timeout) -> Call[KeyValue | None]:
+        op, native = "kv.get", self._native
+        wanted, at, limit = (
+            key_bytes(op, "key", key),
+            revision_number(op, "revision", revision),
+            request_limit(op, timeout),
+        )
+        if not isinstance(serializable, bool):
+            raise TypeError(f"serializable must be bool, not {type(serializable).__name__}")
+
+        def start() -> _native.Operation:
+            return _native.kv_get(native, limit, wanted, at, serializable)
+
+        return Call(op, start, same, together=at == 0 and not serializable)
+
+    def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
+        if not isinstance(range, Range):
+            raise TypeError(f"range must be a Range, not {type(range).__name__}: say Range.prefix(...)")
+        native, limit = self._native, request_limit("kv.list", timeout)
+        return Call("kv.list", lambda: _native.kv_list(native, limit, range), read_listing)
+
+    def _put(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int]:
+        op, native = "kv.put", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        under = lease_id(op, lease)
+        return Call(op, lambda: _native.kv_put(native, limit, wanted, content, under), same)
+
+    def _put_with_prev(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[PutResult]:
+        op, native = "kv.put_with_prev", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        under = lease_id(op, lease)
+        return Call(op, lambda: _native.kv_put_with_prev(native, limit, wanted, content, under), read_put)
+
+    def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
+        op, native = "kv.put_if_absent", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        return Call(op, partial(_native.kv_put_if_absent, native, limit, wanted, content, lease_id(op, lease)), same)
+
+    def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
+        op = "kv.wait_for"
+        start = partial(_native.kv_wait_for, self._native, wait_limit(op, timeout), key_bytes(op, "key", key))
+        return Call(op, start, same)
+
+    def _publish(  # noqa: PLR0917
+        self,
+        make: Callable[[ClientBase, _native.Publication], P],
+        key: Key,
+        value: Value,
+        ttl: Seconds,
+        flags: tuple[bool, bool],
+        timeout: Timeout,
+    ) -> Call[P]:
+        op, native = "kv.publish", self._native
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        start = partial(_native.kv_publish, native, limit, wanted, content, nanoseconds(op, "ttl", ttl), flags)
+        return Call(op, start, partial(make, self._client))
+
+    def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
+        op, native = "kv.delete_with_prev", self._native
+        wanted, limit = as_range(op, key), request_limit(op, timeout)
+        return Call(op, lambda: _native.kv_delete_with_prev(native, limit, wanted), read_listing)
+
+    def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
+        native, wanted, limit = self._native, as_range("kv.delete", key), request_limit("kv.delete", timeout)
+        return Call("kv.delete", lambda: _native.kv_delete(native, limit, wanted), same)
+
+    def _txn(
+        self,
+        when: Sequence[Compare],
+        then: Sequence[Op],
+        otherwise: Sequence[Op],
+        guard: OwnedBase | _native.Guard | None,
+        timeout: Timeout,
+    ) -> Call[TxnResult]:
+        native, plan, limit = self._native, Op.txn(when, then, otherwise), request_limit("kv.commit", timeout)
+        if not isinstance(guard, OwnedBase | _native.Guard | None):
+            raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
+        guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
+        return Call("kv.commit", lambda: _native.kv_txn(native, limit, plan, guards), read_txn)
+
+    def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, bool, bool]) -> Events[WatchUpdate]:
+        op, native = "kv.watch", self._native
+        wanted, start = as_range(op, key), revision_number(op, "start_revision", start_revision)
+        for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
+            if not isinstance(flag, bool):
+                raise TypeError(f"{name} must be bool, not {type(flag).__name__}")
+        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), same)

@@ -1,0 +1,108 @@
+"""Calls for published keys, and what they share with registrations."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, ClassVar, TypeVar
+
+from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import Value, value_bytes
+from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import Subscription
+from gocore_etcd._internal.shared.held import ReleasableBase
+from gocore_etcd._time import Timeout, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._native import Operation, Publication, Registration
+    from gocore_etcd._registry import RegistrationState
+
+P = TypeVar("P", bound="PublishedBase")
+
+
+class PublishedBase(ReleasableBase):
+    """What registrations and published keys share: the library keeps a key in etcd for them."""
+
+    _op: ClassVar[str]
+    """The first part of the operation names in errors."""
+    _endings: ClassVar[tuple[str, str]]
+    """How errors describe the states CONFLICT and DEREGISTERED."""
+    _native: Publication | Registration
+
+    @property
+    def lease_id(self) -> int:
+        """The id of the key's current lease; 0 before the first write. It changes each time the key is restored."""
+        return self._native.lease_id
+
+    @property
+    def state(self) -> RegistrationState:
+        """The current state. Compares clocks, sends nothing and never waits."""
+        return lazy.registry.RegistrationState(self._native.state)
+
+    def on_state(self, handler: Callable[[RegistrationState], object]) -> Subscription:
+        """Call ``handler(state)`` with the current state and then with each new one. DEREGISTERED is the last.
+
+        The blocking API calls it on a daemon thread, where it may block. asyncio calls it in the running loop, where it
+        may be ``async def``. Exceptions are logged. A slow handler may miss states, but never the newest.
+        """
+        states = Events(self._client, f"{self._op}.on_state", self._native.changes, lazy.registry.RegistrationState)
+        return Subscription(states, handler, self._runner()).begin()
+
+    def _shown(self) -> str:
+        try:
+            return f"{self._native.key!r} {self.state.value}"
+        except WrongContextError:
+            return f"{self._native.key!r} of the process before the fork"
+
+    def _check_entry(self) -> None:
+        op, state, key = f"{self._op}.enter", self.state, self._native.key
+        key = key if isinstance(key, str) else key.decode(errors="replace")
+        if state is lazy.registry.RegistrationState.CONFLICT:
+            raise ConflictError(f"{op}: conflict: {self._endings[0]} key={key}", op=op, key=key)
+        if state is lazy.registry.RegistrationState.DEREGISTERED:
+            raise ClosedError(f"{op}: closed: {self._endings[1]} key={key}", op=op, key=key)
+
+    def _pause(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
+        op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
+        native, nanos = self._native, request_limit(op, timeout)
+        return Call(op, lambda: native.pause(nanos, is_paused), nothing)
+
+    def _release(self, timeout: Timeout) -> Call[None]:
+        call = super()._release(timeout)
+
+        def start() -> Operation:
+            operation = call.start()
+            self._client._kept.pop(self._native, None)  # noqa: SLF001
+            return operation
+
+        return Call(call.op, start, call.finish, cancels=call.cancels)
+
+
+def keep(published: P) -> P:
+    """Make the client keep the key in etcd, even if nobody else refers to this object any more."""
+    kept, native = published._client._kept, published._native  # noqa: SLF001
+    # Signal handlers run only after function calls, and none follows. So either the caller gets the object, or the key
+    # is removed.
+    kept[native] = None
+    return published
+
+
+class PublicationBase(PublishedBase):
+    """What blocking and asyncio publications share."""
+
+    _op = "publication"
+    _release_op = "publication.unpublish"
+    _endings = ("another process has written the key", "it was unpublished")
+    _native: Publication
+
+    @property
+    def key(self) -> bytes:
+        """The key."""
+        return self._native.key
+
+    def _update(self, value: Value, timeout: Timeout) -> Call[None]:
+        op, native = "publication.update", self._native
+        content, nanos = value_bytes("value", value), request_limit(op, timeout)
+        return Call(op, lambda: native.update(nanos, content), nothing)

@@ -1,0 +1,71 @@
+"""Calls for views of keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared.arguments import Key, key_bytes
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._time import Timeout, limit
+from gocore_etcd._txn import Listing, Range, as_range, read_listing
+
+if TYPE_CHECKING:
+    from gocore_etcd._internal.client import ClientBase
+
+OP = "kv.view"
+
+
+class KvViewBase:
+    """What blocking and asyncio views of keys share."""
+
+    def __init__(self, client: ClientBase, key: Key | Range) -> None:
+        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        self._client = client
+        self._range = as_range(OP, key)
+        self._native = _native.kv_view(client._connected(OP), self._range)  # noqa: SLF001
+
+    def get(self, key: Key) -> _native.KeyValue | None:
+        """Return one key; None if the view does not have it. Sends nothing and never waits."""
+        return self._native.get(key_bytes(OP, "key", key))
+
+    def list(self) -> Listing:
+        """Return a copy of all keys at one revision, sorted by key. It is empty before the first read."""
+        return read_listing(self._native.listing())
+
+    def __len__(self) -> int:
+        return self._native.len()
+
+    def __contains__(self, key: Key) -> bool:
+        return self.get(key) is not None
+
+    @property
+    def revision(self) -> int:
+        """The revision of the store up to which the view contains all changes; 0 before the first read."""
+        return self._native.revision
+
+    def age(self) -> float:
+        """Return for how many seconds changes may have been missing from the view; 0 while they arrive at once."""
+        return self._native.age()
+
+    def close(self) -> None:
+        """Close the view, and end its handlers and the calls that wait for it. Never waits. Idempotent."""
+        self._native.close()
+
+    def __repr__(self) -> str:
+        kind = type(self)
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._range.first!r}>"
+
+    def _wait_synced(self, min_keys: int, timeout: Timeout) -> Call[None]:
+        op, native = "kv_view.wait_synced", self._native
+        if not isinstance(min_keys, int):
+            raise TypeError(f"min_keys must be int, not {type(min_keys).__name__}")
+        if min_keys < 0:
+            raise invalid(op, "min_keys", "must not be below 0")
+        nanos = limit(op, timeout)
+        return Call(op, lambda: native.wait_synced(nanos, min_keys), nothing)
+
+    def _changes(self) -> Events[int]:
+        return Events(self._client, OP, self._native.changes, same)

@@ -1,0 +1,63 @@
+"""Calls for leases by their id."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared.arguments import lease_id
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._leases import LeaseInfo
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.lease.calls import LeaseBase
+
+
+class LeasesBase:
+    """What blocking and asyncio access to leases share."""
+
+    def __init__(self, client: ClientBase) -> None:
+        # Keeps the client alive.
+        self._client = client
+        self._native = client._connected("leases")  # noqa: SLF001
+
+    def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
+        op, native = "leases.grant", self._native
+        limit, ttl_nanos = request_limit(op, timeout), nanoseconds(op, "ttl", ttl)
+        return Call(op, lambda: _native.leases_grant(native, limit, ttl_nanos), same)
+
+    def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
+        op, native = "leases.renew", self._native
+        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_renew(native, limit, number), same)
+
+    def _time_to_live(self, lease: LeaseBase | int, keys: bool, timeout: Timeout) -> Call[LeaseInfo | None]:
+        op, native = "leases.time_to_live", self._native
+        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        if not isinstance(keys, bool):
+            raise TypeError(f"keys must be bool, not {type(keys).__name__}")
+        return Call(op, lambda: _native.leases_time_to_live(native, limit, number, keys), _read_info)
+
+    def _list(self, timeout: Timeout) -> Call[list[int]]:
+        op, native = "leases.list", self._native
+        limit = request_limit(op, timeout)
+        return Call(op, lambda: _native.leases_list(native, limit), same)
+
+    def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
+        op, native = "leases.revoke", self._native
+        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_revoke(native, limit, number), nothing)
+
+
+def _checked_id(op: str, lease: LeaseBase | int) -> int:
+    number = lease_id(op, lease)
+    if number <= 0:
+        raise invalid(op, "lease", "must be above 0")
+    return number
+
+
+def _read_info(answer: tuple[float, float, list[bytes]] | None) -> LeaseInfo | None:
+    return None if answer is None else LeaseInfo(*answer)

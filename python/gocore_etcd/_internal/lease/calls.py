@@ -1,0 +1,58 @@
+"""Calls for leases."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._errors import LostError
+from gocore_etcd._internal.shared.arguments import LeaseArgument
+from gocore_etcd._internal.shared.call import Call
+from gocore_etcd._internal.shared.held import LosableBase
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._native import Lease as NativeLease
+
+L = TypeVar("L", bound="LeaseBase")
+
+
+class LeaseBase(LosableBase, LeaseArgument):
+    """What blocking and asyncio leases share."""
+
+    _op = "lease"
+    _release_op = "lease.release"
+    _native: NativeLease
+
+    @property
+    def id(self) -> int:
+        """The id of the lease in etcd."""
+        return self._native.id
+
+    def is_alive(self) -> bool:
+        """Return whether the lease is alive. Compares clocks, sends nothing and never waits.
+
+        A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False, and
+        etcd deletes the keys of the lease soon.
+        """
+        return self._native.is_held()
+
+    def _shown(self) -> str:
+        return f"{self.id:x} {'alive' if self._holds() else 'ended'}"
+
+    def _check_entry(self) -> None:
+        if not self._holds():
+            raise LostError(f"lease.enter: lost: it has ended id={self.id:x}", op="lease.enter")
+
+
+def grant(
+    client: ClientBase, make: Callable[[ClientBase, _native.Lease], L], ttl: Seconds, timeout: Timeout
+) -> Call[L]:
+    """Grant a lease."""
+    op = "lease.grant"
+    native, nanos, ttl_nanos = client._connected(op), request_limit(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+    return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make, client))

@@ -1,0 +1,1 @@
+"""Locks, and jobs that start once in a period."""

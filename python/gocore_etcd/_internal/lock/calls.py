@@ -1,0 +1,106 @@
+"""Calls for locks."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import Call
+from gocore_etcd._internal.shared.held import OwnedBase, at_once
+from gocore_etcd._time import Seconds, Timeout, from_unix_millis, limit, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._contender import Contender
+    from gocore_etcd._internal.client import ClientBase
+
+L = TypeVar("L", bound="LockBase")
+
+MAX_LIMIT: Final = 2**32 - 1
+
+
+class LockBase(OwnedBase):
+    """What blocking and asyncio locks share."""
+
+    _op = "lock"
+    _release_op = "lock.unlock"
+    _states = ("held", "not held")
+
+    def is_held(self) -> bool:
+        """Return whether the lock is held. Compares clocks, sends nothing and never waits.
+
+        A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False.
+        """
+        return self._native.is_held()
+
+
+def acquire(
+    client: ClientBase,
+    make: Callable[[ClientBase, _native.Lock], L],
+    key: str,
+    ttl: Seconds,
+    timeout: Timeout,
+    *,
+    shared: bool,
+    holders: int | None,
+) -> Call[L]:
+    """Acquire a lock, or try once if the timeout is 0."""
+    op = "lock.acquire"
+    native, name = client._connected(op), text(op, "key", key)  # noqa: SLF001
+    nanos, ttl_nanos = limit(op, timeout), nanoseconds(op, "ttl", ttl)
+    sharing = (bool(shared), _checked_limit(op, holders))
+    made = partial(make, client)
+    if nanos != 0:
+        return Call(op, lambda: _native.lock_acquire(native, nanos, name, ttl_nanos, sharing), made)
+    finish = at_once(op, name, "somebody else holds it", made)
+    return Call(op, lambda: _native.lock_try_acquire(native, -1, name, ttl_nanos, sharing), finish)
+
+
+def try_acquire(
+    client: ClientBase,
+    make: Callable[[ClientBase, _native.Lock], L],
+    key: str,
+    ttl: Seconds,
+    timeout: Timeout,
+    *,
+    shared: bool,
+    holders: int | None,
+) -> Call[L | None]:
+    """Acquire a lock if that needs no waiting."""
+    op = "lock.try_acquire"
+    native, name = client._connected(op), text(op, "key", key)  # noqa: SLF001
+    nanos, ttl_nanos = request_limit(op, timeout), nanoseconds(op, "ttl", ttl)
+    sharing = (bool(shared), _checked_limit(op, holders))
+
+    def taken(lock: _native.Lock | None) -> L | None:
+        return None if lock is None else make(client, lock)
+
+    return Call(op, lambda: _native.lock_try_acquire(native, nanos, name, ttl_nanos, sharing), taken)
+
+
+def _checked_limit(op: str, holders: int | None) -> int | None:
+    if holders is None:
+        return None
+    if not isinstance(holders, int) or isinstance(holders, bool):
+        raise TypeError(f"limit must be int or None, not {type(holders).__name__}")
+    if not 1 <= holders <= MAX_LIMIT:
+        raise invalid(op, "limit", f"must be from 1 to {MAX_LIMIT}")
+    return holders
+
+
+def contenders(client: ClientBase, name: str, timeout: Timeout) -> Call[list[Contender]]:
+    """List the holders and waiters of a lock or election."""
+    op = "contenders.list"
+    native, wanted, nanos = client._connected(op), text(op, "name", name), request_limit(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.contenders_list(native, nanos, wanted), lambda found: list(map(_contender, found)))
+
+
+def _contender(fields: tuple[Any, ...]) -> Contender:
+    kind, holds, shared, holders, identity, token, lease, host, program, pid, since = fields
+    since = None if since is None else from_unix_millis(since)
+    return lazy.contender.Contender(kind, holds, shared, holders, identity, token, lease, host, program, pid, since)

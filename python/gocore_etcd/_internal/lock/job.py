@@ -1,0 +1,95 @@
+"""Calls for jobs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.held import OwnedBase
+from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_limit, unix_millis
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from datetime import datetime
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._job import Job
+
+R = TypeVar("R", bound="RunBase")
+
+
+class RunBase(OwnedBase):
+    """What blocking and asyncio runs share."""
+
+    _op = "job"
+    _release_op = "job.finish"
+    _states = ("held", "not held")
+    _native: _native.Run
+
+    @property
+    def due(self) -> datetime:
+        """The due time that this run is for, in UTC."""
+        return from_unix_millis(self._native.due)
+
+    @property
+    def attempt(self) -> int:
+        """1 for the first run of this due time, and more for retries."""
+        return self._native.attempt
+
+    def is_held(self) -> bool:
+        """Return whether the run still holds the job's lock, as :meth:`Lock.is_held`."""
+        return self._native.is_held()
+
+    def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
+        op, native = "job.fail", self._native
+        nanos, why = request_limit(op, timeout), text(op, "reason", reason)
+        return Call(op, lambda: native.fail(nanos, why), nothing, cancels=False)
+
+    def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
+        # Only the type is stored, because the message may contain secrets.
+        return self._release(timeout) if error is None else self._fail(type(error).__name__, timeout)
+
+
+def once(
+    client: ClientBase,
+    make: Callable[[ClientBase, _native.Run], R],
+    name: str,
+    *,
+    every: Seconds | None,
+    due: datetime | float | None,
+    ttl: Seconds,
+    retry: bool,
+    timeout: Timeout,
+) -> Call[R | None]:
+    """Start a job if its period was not started."""
+    op = "job.once"
+    native, job = client._connected(op), text(op, "name", name)  # noqa: SLF001
+    if (every is None) == (due is None):
+        raise invalid(op, "every", "pass either every or due")
+    schedule = (
+        0 if every is None else nanoseconds(op, "every", every),
+        None if due is None else unix_millis(op, "due", due),
+    )
+    nanos, ttl_nanos = request_limit(op, timeout), nanoseconds(op, "ttl", ttl)
+
+    def started(run: _native.Run | None) -> R | None:
+        return None if run is None else make(client, run)
+
+    return Call(op, lambda: _native.job_once(native, nanos, job, schedule, ttl_nanos, bool(retry)), started)
+
+
+def jobs(client: ClientBase, timeout: Timeout) -> Call[list[Job]]:
+    """List the last run of each job."""
+    op = "job.list"
+    native, nanos = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.job_list(native, nanos), lambda found: [_job(fields) for fields in found])
+
+
+def _job(fields: tuple[Any, ...]) -> Job:
+    name, due, state, reason, attempt, host, pid, started, duration, token = fields
+    due, started = from_unix_millis(due), from_unix_millis(started)
+    return lazy.job.Job(name, due, state, reason, attempt, host, pid, started, duration, token)

@@ -1,0 +1,1 @@
+"""Registrations and their health checks."""

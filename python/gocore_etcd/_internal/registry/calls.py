@@ -1,0 +1,72 @@
+"""Calls for registrations."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from gocore_etcd import _native
+from gocore_etcd._internal.kv.publication import PublishedBase
+from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared.arguments import text, texts
+from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._native import Registration as NativeRegistration
+    from gocore_etcd._registry import Descriptor
+
+R = TypeVar("R", bound="RegistrationBase")
+
+
+class RegistrationBase(PublishedBase):
+    """What blocking and asyncio registrations share."""
+
+    _op = "registration"
+    _release_op = "registration.deregister"
+    _endings = ("another process has registered the same id", "it was deregistered")
+    _native: NativeRegistration
+
+    @property
+    def key(self) -> str:
+        """The full key in etcd, ``{prefix}/services/{name}/{id}``."""
+        return self._native.key
+
+    @property
+    def info(self) -> Descriptor:
+        """The newest descriptor, even if it is not in etcd yet."""
+        return self._native.info
+
+    def _update(self, address: str | None, metadata: Mapping[str, str] | None, timeout: Timeout) -> Call[None]:
+        op, native, nanos = "registration.update", self._native, request_limit("registration.update", timeout)
+        place = None if address is None else text(op, "address", address)
+        facts = None if metadata is None else texts(op, "metadata", metadata)
+        return Call(op, lambda: _native.registration_update(native, nanos, place, facts), nothing)
+
+
+def register(  # noqa: PLR0917
+    client: ClientBase,
+    make: Callable[[ClientBase, _native.Registration], R],
+    descriptor: Descriptor,
+    ttl: Seconds,
+    exclusive: bool,
+    background: bool,
+    check: Callable[[], _native.HealthCheck | None],
+    timeout: Timeout,
+) -> Call[R]:
+    """Register an instance of a service. ``check`` starts its health check, if it has one."""
+    op = "registry.register"
+    if not isinstance(descriptor, lazy.registry.Descriptor):
+        raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
+    for argument in ("name", "id", "address"):
+        text(op, argument, getattr(descriptor, argument))
+    texts(op, "metadata", descriptor.metadata)
+    native, nanos, ttl_nanos = client._connected(op), request_limit(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+
+    def start() -> _native.Operation:
+        return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())
+
+    return Call(op, start, partial(make, client))

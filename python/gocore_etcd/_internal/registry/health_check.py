@@ -1,0 +1,72 @@
+"""Runs the function of a health check. The core decides when, and what its result means."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from gocore_etcd import _native
+from gocore_etcd._errors import invalid
+from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.events import Events
+from gocore_etcd._internal.shared.handlers import Subscription, decision
+from gocore_etcd._time import Seconds, nanoseconds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Coroutine
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.shared.handlers import Runner
+
+OP: Final = "registry.register"
+MAX_FAILURES: Final = 2**32 - 1
+
+
+class HealthCheck:
+    """The checked arguments of a health check."""
+
+    def __init__(
+        self, check: Callable[[], object] | None, interval: Seconds, timeout: Seconds | None, failures: int
+    ) -> None:
+        if not (check is None or callable(check)):
+            raise TypeError(f"check must be callable, not {type(check).__name__}")
+        if not isinstance(failures, int):
+            raise TypeError(f"check_failures must be int, not {type(failures).__name__}")
+        self._check = check
+        self._interval = nanoseconds(OP, "check_interval", interval)
+        self._timeout = self._interval if timeout is None else nanoseconds(OP, "check_timeout", timeout)
+        self._failures = min(failures, MAX_FAILURES)
+        values = {"check_interval": self._interval, "check_timeout": self._timeout, "check_failures": failures}
+        for argument, value in values.items():
+            if value <= 0:
+                raise invalid(OP, argument, "must be more than 0")
+
+    def start(self, client: ClientBase, runner: Runner) -> _native.HealthCheck | None:
+        """Answer the requests of a new native check until that is dropped. Return None if there is no function."""
+        if self._check is None:
+            return None
+        connected = client._connected(OP)  # noqa: SLF001
+        check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
+        Subscription(Events(client, "registration.check", lambda: requests, same), self._run, runner).begin()
+        return check
+
+    def _call(self) -> object:
+        return self._check is None or self._check()
+
+    def _run(self, request: _native.CheckRequest) -> Coroutine[None, None, None] | None:
+        try:
+            request.reply(failure_of(self._call()))
+        except Exception as error:  # noqa: BLE001
+            request.reply(raised(error))
+        return None
+
+
+def failure_of(result: object) -> str | None:
+    """Return why this result is a failure; None if it is none."""
+    if decision(result):
+        return None
+    return f"it returned {result if result is None or result is False else 'a false value'}"
+
+
+def raised(error: Exception) -> str:
+    """Describe an exception of the function. The core removes credentials."""
+    return f"it raised {type(error).__name__}: {error}".encode(errors="replace").decode()

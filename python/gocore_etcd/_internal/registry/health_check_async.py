@@ -1,0 +1,30 @@
+"""The health check of a registration for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from typing import TYPE_CHECKING
+
+from gocore_etcd._internal.registry import health_check
+from gocore_etcd._time import NANOSECONDS
+
+if TYPE_CHECKING:
+    from gocore_etcd._native import CheckRequest
+
+
+class HealthCheck(health_check.HealthCheck):
+    """As the blocking one, in the running loop. The function may be ``async def``."""
+
+    async def _run(self, request: CheckRequest) -> None:
+        # The core reports the timeout. This one only cancels the function, so that the next check can start.
+        limit = asyncio.timeout(self._timeout / NANOSECONDS)
+        try:
+            result = self._call()
+            if inspect.isawaitable(result):
+                async with limit:
+                    result = await result
+            request.reply(health_check.failure_of(result))
+        except Exception as error:  # noqa: BLE001
+            if not limit.expired():
+                request.reply(health_check.raised(error))

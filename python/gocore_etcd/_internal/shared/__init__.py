@@ -1,0 +1,1 @@
+"""What all capabilities use: calls, events, handlers, threads, and the base classes of what a client holds."""

@@ -1,0 +1,103 @@
+"""The end of a ``with`` block: how long releasing may take, and which exception is raised."""
+
+from __future__ import annotations
+
+import logging
+from time import monotonic
+from typing import TYPE_CHECKING, Final
+
+from gocore_etcd._errors import DeadlineExceededError, LostError, UnavailableError
+from gocore_etcd._internal.shared.log import say
+
+if TYPE_CHECKING:
+    from types import TracebackType
+
+    from gocore_etcd._time import Timeout
+
+LIMIT: Final = 4.0
+"""How long all the blocks that are left one after another may wait for etcd, in seconds. A program that SIGTERM ends
+should have ended within 5 s."""
+
+_MIN_TIMEOUT: Final = 0.001
+"""The timeout when that time is used up. The release starts and continues in the background."""
+
+_WAITED: Final = "_gocore_etcd_waited"
+"""The attribute of an exception that says for how many seconds it was delayed so far."""
+
+
+class Outage:
+    """How long the ends of a client's blocks have just waited for etcd in vain. The next ones wait that much less."""
+
+    def __init__(self) -> None:
+        self._seconds = 0.0
+        self._end = 0.0
+
+    def waited(self) -> float:
+        """Return the seconds that still count. They are forgotten as fast as they have passed."""
+        return max(0.0, self._seconds - (monotonic() - self._end))
+
+    def add(self, seconds: float) -> None:
+        """Count the time that the end of a block has waited in vain."""
+        self._seconds, self._end = self.waited() + seconds, monotonic()
+
+    def forget(self) -> None:
+        """Count nothing more: a new block begins, so what it holds was acquired."""
+        self._seconds = 0.0
+
+
+class Leaving:
+    """Determines the time limit for the release at the end of a block, and which exception leaves the block.
+
+    All blocks that are left one after another, by one exception or without any, share ``LIMIT``.
+
+    If the release fails, LostError is always raised, unless the body was cancelled or interrupted, or has raised
+    LostError itself. Other failures do not replace the exception of the body. If etcd was unavailable, no exception is
+    raised. Both are logged, and what was not released ends with its TTL.
+    """
+
+    def __init__(self, outage: Outage, body: BaseException | None) -> None:
+        self._outage = outage
+        self._body = body
+        self._begun = 0.0
+
+    def __enter__(self) -> Timeout:
+        waited = self._outage.waited() if self._body is None else max(self._outage.waited(), _waited(self._body))
+        self._begun = monotonic()
+        return max(LIMIT - waited, _MIN_TIMEOUT)
+
+    def __exit__(
+        self, kind: type[BaseException] | None, failure: BaseException | None, trace: TracebackType | None
+    ) -> bool:
+        body, waited = self._body, monotonic() - self._begun
+        # If the body raised nothing, the failure itself is the exception that leaves the surrounding blocks.
+        leaves = failure if body is None else body
+        if leaves is not None:
+            vars(leaves)[_WAITED] = _waited(leaves) + waited
+        if not isinstance(failure, Exception):
+            return False
+        if was_away := isinstance(failure, UnavailableError | DeadlineExceededError):
+            self._outage.add(waited)
+        if body is None:
+            if was_away:
+                say(logging.WARNING, "etcd was away, so not everything could be released: %s", failure)
+            return was_away
+        if isinstance(failure, LostError) and isinstance(body, Exception):
+            return isinstance(body, LostError)
+        body.add_note(f"and while releasing what the block held: {failure}")
+        say(logging.WARNING, "not everything could be released after %s: %s", type(body).__name__, failure)
+        return True
+
+
+def _waited(error: BaseException) -> float:
+    """Return the delay so far, also if a new exception took over: CancelledError becomes TimeoutError."""
+    found, seconds = {id(error): error}, 0.0
+    following = [error]
+    while following:
+        each = following.pop()
+        seconds = max(seconds, vars(each).get(_WAITED, 0.0))
+        grouped = each.exceptions if isinstance(each, BaseExceptionGroup) else ()
+        for origin in (each.__cause__, each.__context__, *grouped):
+            if origin is not None and id(origin) not in found:
+                found[id(origin)] = origin
+                following.append(origin)
+    return seconds

@@ -1,0 +1,159 @@
+"""The dispatcher: a daemon thread that takes answers from the native queue and passes each to its waiter.
+
+No thread of the library ever attaches to the interpreter. This Python thread waits in the queue with the GIL released.
+It runs no application code; it only releases locks and passes handlers to their threads.
+"""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import os
+import sys
+import threading
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Protocol
+
+from gocore_etcd._errors import ClosedError, WrongContextError
+from gocore_etcd._internal.shared import log
+from gocore_etcd._native import Queue
+
+if TYPE_CHECKING:
+    import weakref
+    from collections.abc import Callable
+
+    from gocore_etcd._native import Answer, Operation
+
+
+class Waiter(ABC):
+    """Receives an answer."""
+
+    number = 0
+    """Set before it is registered, so that it can be forgotten wherever a signal interrupts that."""
+    while_ending = False
+    """Whether it gets its answer even while the program is ending. Threads of the application do not, because they
+    would race with the end of the interpreter."""
+
+    @abstractmethod
+    def complete(self, answer: Answer, /) -> None:
+        """Take the answer; on the dispatcher's thread, so nothing here may wait or raise."""
+
+
+class Mailbox(Protocol):
+    """The mailbox of an event loop, as far as the end of the program needs it."""
+
+    def close(self) -> None:
+        """Accept no more answers, so that the loop is not woken."""
+
+
+class State:
+    """The state of this process. A forked child starts with a new one."""
+
+    def __init__(self) -> None:
+        self.queue = Queue()
+        self.numbers = itertools.count(1)
+        self.waiting: dict[int, tuple[Waiter, Operation]] = {}
+        """Who waits for the answer to which operation. An operation that nothing refers to is cancelled."""
+        self.mailboxes: dict[int, weakref.ref[Mailbox]] = {}
+        """The mailboxes of the event loops, by the id of the loop."""
+        self.dispatcher = 0
+        """The identifier of the dispatcher's thread."""
+        self.ended = False
+        """Whether the program is ending and everything is being closed. Then most waiters get no more answers."""
+
+    def post(self, operation: Operation, waiter: Waiter) -> None:
+        """Start the operation if it has not started, and pass its answer to the waiter."""
+        waiter.number = number = next(self.numbers)
+        self.waiting[number] = waiter, operation
+        self.queue.post(operation, number)
+
+    def forget(self, number: int) -> None:
+        """Remove the waiter with this number. If its answer still arrives, it is released."""
+        self.waiting.pop(number, None)
+
+    def close_mailboxes(self) -> None:
+        """End the mailboxes of the event loops."""
+        for reference in list(self.mailboxes.values()):
+            if (mailbox := reference()) is not None:
+                mailbox.close()
+
+
+_state = State()
+
+
+def after_fork(begin_anew: Callable[[], None]) -> None:
+    """Register a function that runs in every forked child before anything else."""
+    # This function does not exist on systems without fork.
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(after_in_child=begin_anew)
+
+
+def _begin_anew() -> None:
+    # The parent's threads do not exist here.
+    global _state  # noqa: PLW0603
+    _state = State()
+
+
+after_fork(_begin_anew)
+
+
+def process() -> State:
+    """Return the state of this process, which also identifies it. A forked child has a different one."""
+    return _state
+
+
+def running(op: str) -> State:
+    """Return the state of this process. Raise ClosedError if the program is ending."""
+    state = _state
+    if state.ended:
+        raise ClosedError(f"{op}: closed: the program is ending", op=op)
+    return state
+
+
+def has_ended() -> bool:
+    """Whether the program is ending and everything is being closed."""
+    return _state.ended
+
+
+def check_may_block(op: str) -> None:
+    """Refuse a blocking call on a thread that runs an event loop or the dispatcher."""
+    # Only a program that has imported asyncio can run an event loop. Importing it here would cost time. While another
+    # thread imports it, the module may not have the function yet.
+    running_loop = getattr(sys.modules.get("asyncio.events"), "_get_running_loop", None)
+    if running_loop is not None and running_loop() is not None:
+        why = (
+            "a blocking call on a thread whose event loop is running, as in a notebook: "
+            "use `await gocore_etcd.aio.Client(...)`, or `await asyncio.to_thread(...)`"
+        )
+        raise WrongContextError(f"{op}: wrong context: {why}", op=op)
+    if _state.dispatcher == threading.get_ident():
+        raise WrongContextError(f"{op}: wrong context: a blocking call in a finalizer", op=op)
+
+
+def begin(op: str) -> State:
+    """Return the state of this process for a blocking call. Raise if this thread must not block."""
+    check_may_block(op)
+    return running(op)
+
+
+def run(state: State) -> None:
+    """Pass on the answers of this process until its queue is closed."""
+    state.dispatcher = threading.get_ident()
+    while _hand_out(state):
+        pass
+
+
+def _hand_out(state: State) -> bool:
+    # A separate function, so that an answer that nobody has taken is released now, not when the next one arrives.
+    answers = state.queue.take()
+    if answers is None:
+        return False
+    for number, answer in answers:
+        waiter, _ = state.waiting.pop(number, (None, None))
+        if waiter is not None and (waiter.while_ending or not state.ended):
+            try:
+                waiter.complete(answer)
+            except Exception:  # noqa: BLE001
+                # The others still wait for their answers.
+                log.say(logging.ERROR, "an answer could not be passed on", trace=True)
+    return True

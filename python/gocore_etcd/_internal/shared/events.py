@@ -1,0 +1,191 @@
+"""The events of watches, observations and subscriptions: each event goes to one consumer, in order.
+
+The events stay in the core, which bounds and coalesces them, until a consumer has time for them. It takes a batch. When
+there is none, it waits for the next in a call, as for any other answer.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from enum import Enum
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+
+from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError
+from gocore_etcd._internal.shared import dispatch
+from gocore_etcd._internal.shared.call import Call, same
+from gocore_etcd._internal.shared.threads import RLock
+from gocore_etcd._native import Failure
+from gocore_etcd._time import NANOSECONDS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._native import Answer, EventStream
+
+E = TypeVar("E")
+
+BATCH: Final = 256
+"""How many events a consumer takes at once."""
+
+
+class Nothing(Enum):
+    """The type of :data:`NOTHING`."""
+
+    NOTHING = "nothing"
+
+
+NOTHING: Final = Nothing.NOTHING
+"""There is no event now, or none will follow."""
+
+
+class Source(ABC, Generic[E]):
+    """The source of a handler's events."""
+
+    is_urgent = False
+    """Whether it reports losses. Then its handler never waits for other handlers."""
+
+    @abstractmethod
+    def pop(self) -> E | Nothing:
+        """Return the next event that was taken, or raise the error in its place."""
+
+    @abstractmethod
+    def fill(self, most: int = BATCH) -> bool:
+        """Take the available events. Return whether there are any; raise if none can follow. Never waits."""
+
+    @abstractmethod
+    def ready(self) -> Call[Any]:
+        """Return a call that ends when there may be an event to take."""
+
+    def wait_timeout(self, _nanos: int) -> bool:
+        """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""
+        return False
+
+    @abstractmethod
+    def take_answer(self, answer: Answer) -> None:
+        """Take the answer to that call, before anything else is taken."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """End the source. Never waits."""
+
+
+class Events(Source[E]):
+    """The events of one native stream. Any thread may use it. Each event goes to one thread.
+
+    A signal loses no event: the event stays here until :meth:`pop` returns it.
+    """
+
+    def __init__(self, owner: object, op: str, start: Callable[[], EventStream], read: Callable[[Any], E]) -> None:
+        # The client or another owner. Keeps it alive.
+        self._owner = owner
+        self._op = op
+        self._read = read
+        self._process = dispatch.process()
+        # Protects the events from concurrent consumers. It is an RLock, because a signal handler may interrupt the
+        # thread that holds it and use the events.
+        self._lock = RLock()
+        # The next event is at the end.
+        self._taken: list[Any] = []
+        self._failure: EtcdError | None = None
+        self._closed = False
+        self._stream = start()
+
+    @property
+    def op(self) -> str:
+        """The name of the operation in errors."""
+        return self._op
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether :meth:`close` was called."""
+        return self._closed
+
+    def is_current(self) -> bool:
+        """Return whether this is an open observation that receives changes as they happen."""
+        return self._stream.is_current()
+
+    def pop(self) -> E | Nothing:
+        """Return the next event that was taken, or raise the error in its place."""
+        self._check()
+        event: Any = NOTHING
+        taken: Any = NOTHING
+        failed, failure = False, None
+        try:
+            with self._lock:
+                if not self._taken:
+                    return NOTHING
+                last = self._taken[-1]
+                if isinstance(last, Failure):
+                    event, failed = last.exception(), True
+                elif isinstance(last, BaseException):
+                    event, failed = last, True
+                else:
+                    event = self._read(last)
+                if failed and isinstance(event, EtcdError):
+                    failure = _copy(event)
+                taken = last
+                # Signal handlers run only after function calls, and none follows but the release of the lock.
+                del self._taken[-1]
+        except BaseException:
+            if taken is not NOTHING:
+                self._taken.append(taken)
+            raise
+        # The stream continued after an earlier error, so that error was not its end.
+        self._failure = failure
+        if failed:
+            try:
+                raise event
+            finally:
+                # Otherwise the traceback would refer to the exception, see `call.result`.
+                del event, taken, last
+        return event  # type: ignore[no-any-return]
+
+    def fill(self, most: int = BATCH) -> bool:
+        """Take the available events. Return whether there are any. Never waits."""
+        self._check()
+        with self._lock:
+            if not self._taken and self._stream.take(self._taken, most) and not self._taken:
+                raise self._end()
+        return bool(self._taken)
+
+    def ready(self, seconds: float | None = None) -> Call[None]:
+        """Return a call that ends when there may be an event to take, with a time limit if ``seconds`` is given."""
+        self._check()
+        if seconds is not None and seconds <= 0:
+            why = "deadline exceeded: nothing came (retryable)"
+            raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
+        stream, nanos = self._stream, None if seconds is None else int(seconds * NANOSECONDS)
+        return Call(self._op, lambda: stream.ready(nanos), same)
+
+    def wait_timeout(self, nanos: int) -> bool:
+        """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""
+        self._check()
+        return self._stream.wait_timeout(dispatch.process().queue, nanos)
+
+    def take_answer(self, answer: Answer) -> None:
+        """Do nothing: the events themselves are taken afterwards."""
+
+    def close(self) -> None:
+        """End the stream and the calls that wait for it, and drop untaken events. Never waits. No effect in a fork."""
+        if self._process is dispatch.process():
+            self._closed = True
+            self._stream.close()
+
+    def _check(self) -> None:
+        if self._process is not dispatch.process():
+            why = "made before a fork: the parent's cannot be used in the child, make a new one"
+            raise WrongContextError(f"{self._op}: wrong context: {why}", op=self._op)
+        if self._closed:
+            raise ClosedError(f"{self._op}: closed: it was closed by its owner", op=self._op)
+
+    def _end(self) -> EtcdError:
+        # Later calls get the same error, but without the tracebacks of earlier ones.
+        if self._failure is not None:
+            return _copy(self._failure)
+        return ClosedError(f"{self._op}: closed: nothing follows", op=self._op)
+
+
+def _copy(error: EtcdError) -> EtcdError:
+    from copy import copy  # noqa: PLC0415 - it takes a millisecond
+
+    return copy(error)

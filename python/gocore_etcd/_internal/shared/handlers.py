@@ -1,0 +1,232 @@
+"""Handlers: functions of the application that are called when something happens.
+
+A slow handler delays only its own subscription. What a handler raises is logged, and the subscription continues.
+Handlers of the blocking API run on threads (``pool.py``), those of asyncio in the event loop (``handlers_async.py``).
+"""
+
+from __future__ import annotations
+
+import logging
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+
+from gocore_etcd._errors import ClosedError, EtcdError, WrongContextError
+from gocore_etcd._internal.shared import dispatch, pool
+from gocore_etcd._internal.shared.call import result
+from gocore_etcd._internal.shared.events import BATCH, NOTHING, Source
+from gocore_etcd._internal.shared.log import say
+
+if TYPE_CHECKING:
+    from types import TracebackType
+
+    from gocore_etcd._internal.shared.call import Call
+    from gocore_etcd._native import Answer
+
+E = TypeVar("E")
+T = TypeVar("T")
+
+
+class Once(Source[E]):
+    """A single event: the result of a call that waits for a loss."""
+
+    is_urgent = True
+
+    def __init__(self, call: Call[E]) -> None:
+        self._op = call.op
+        self._finish = call.finish
+        # Not kept after the start: it refers to a lock, for example, which is released when nothing refers to it.
+        self._call: Call[E] | None = call
+        self._answer: Answer | None = None
+
+    def pop(self) -> E:
+        """Give the result, once, after the call has ended."""
+        answer, self._answer = self._answer, None
+        if answer is None:
+            raise self._end()
+        return result(self._finish, answer)
+
+    def fill(self, most: int = BATCH) -> bool:  # noqa: ARG002
+        """Say that there is nothing to take."""
+        return False
+
+    def ready(self) -> Call[E]:
+        """Give the call itself, once."""
+        call, self._call = self._call, None
+        if call is None:
+            raise self._end()
+        return call
+
+    def take_answer(self, answer: Answer) -> None:
+        """Keep the answer for :meth:`pop`."""
+        self._answer = answer
+
+    def close(self) -> None:
+        """Do nothing: the subscription cancels the call."""
+
+    def _end(self) -> ClosedError:
+        return ClosedError(f"{self._op}: closed: nothing follows", op=self._op)
+
+
+def is_async(function: Callable[..., object]) -> bool:
+    """Whether this is an ``async def`` function, or an object that is called as one."""
+    import inspect  # noqa: PLC0415 - it takes several milliseconds
+
+    return inspect.iscoroutinefunction(function) or (
+        callable(function) and inspect.iscoroutinefunction(type(function).__call__)
+    )
+
+
+def decision(answer: T) -> T:
+    """Return what a function of the application has decided.
+
+    Raises:
+        TypeError: it is a coroutine, which would count as true whatever the function decides.
+
+    """
+    if isinstance(answer, Coroutine):
+        answer.close()
+        raise TypeError("a function that decides something has returned a coroutine, which nobody awaits")
+    return answer
+
+
+class Runner(ABC):
+    """Where handlers run."""
+
+    def check(self, handler: Callable[..., object]) -> None:
+        """Raise TypeError if this is no handler that can run here."""
+        if not callable(handler):
+            raise TypeError(f"handler must be callable, not {type(handler).__name__}")
+
+    @abstractmethod
+    def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
+        """Start the call, and run the handler when its answer has come. Gives a function that cancels the call."""
+
+    def wait_for_next(self, _source: Source[Any]) -> bool:
+        """Wait for the next event here for a while, if this thread may block. Return whether there may be one."""
+        return False
+
+
+class Subscription:
+    """A handler that is called for each event. It continues when nothing refers to it; :meth:`cancel` ends it."""
+
+    def __init__(self, source: Source[E], handler: Callable[[E], object], runner: Runner) -> None:
+        runner.check(handler)
+        self._source: Source[Any] = source
+        self._handler: Callable[[Any], object] = handler
+        self._runner = runner
+        self._process = dispatch.process()
+        self._cancelled = False
+        self._cancel_call: Callable[[], None] | None = None
+
+    def cancel(self) -> None:
+        """End the subscription. No call of the handler starts afterwards; one in progress may finish. Never waits."""
+        self._cancelled = True
+        cancel_call, self._cancel_call = self._cancel_call, None
+        # In a forked child the call is the parent's.
+        if cancel_call is not None and self._process is dispatch.process():
+            cancel_call()
+        self._source.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.cancel()
+
+    def begin(self) -> Self:
+        """Start calling the handler."""
+        try:
+            self._wait()
+        except BaseException:  # a signal's, for example: then nothing refers to the subscription, to cancel it
+            self.cancel()
+            raise
+        return self
+
+    def drain(self) -> None:
+        """Call the handler for all events that there are; on a thread of the pool."""
+        while (event := self._next_event()) is not NOTHING:
+            try:
+                self._handler(event)
+            except BaseException:  # noqa: BLE001
+                # SystemExit too: it ends neither the program nor the thread.
+                say(logging.ERROR, "a handler raised", trace=True)
+
+    def _take_answer(self, answer: Answer) -> bool:
+        """Take the answer to the call that waited for events; whether the handler is to run."""
+        if not self._cancelled:
+            self._source.take_answer(answer)
+        return not self._cancelled
+
+    def _next_event(self) -> Any:
+        """Give the next event. When there is none, wait for the next in the background, and give NOTHING."""
+        while not self._cancelled:
+            try:
+                event = self._source.pop()
+            except (ClosedError, WrongContextError):
+                # The source has ended, or belongs to the parent of this forked child.
+                break
+            except EtcdError as error:
+                say(logging.WARNING, "the source reported an error: %s", error)
+                continue
+            except Exception:  # noqa: BLE001
+                say(logging.ERROR, "an event could not be passed to its handler", trace=True)
+                continue
+            if event is not NOTHING:
+                return event
+            try:
+                if not self._source.fill() and not self._runner.wait_for_next(self._source):
+                    self._wait()
+                    return NOTHING
+            except EtcdError:
+                break
+        self.cancel()
+        return NOTHING
+
+    def _wait(self) -> None:
+        self._cancel_call = self._runner.start(self._source.ready(), self)
+        if self._cancelled:
+            # By another thread, which may not have seen the call.
+            self.cancel()
+
+
+class _InThread(Runner):
+    """Runs handlers on threads of the pool."""
+
+    def check(self, handler: Callable[..., object]) -> None:
+        super().check(handler)
+        if is_async(handler):
+            raise TypeError("handler must be a plain function: one that is async is for gocore_etcd.aio")
+
+    def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
+        pool.current().open()
+        process, waiter = dispatch.running(call.op), _Waiter(subscription)
+        try:
+            process.post(call.start(), waiter)
+            # The operation is cancelled then, because nothing else refers to it.
+            return partial(process.forget, waiter.number)
+        except BaseException:
+            process.forget(waiter.number)
+            raise
+
+    def wait_for_next(self, source: Source[Any]) -> bool:
+        return pool.current().wait_for_next(source)
+
+
+class _Waiter(dispatch.Waiter):
+    """Waits for the answer to a subscription's call."""
+
+    def __init__(self, subscription: Subscription) -> None:
+        self._subscription = subscription
+
+    def complete(self, answer: Answer) -> None:
+        """Have the handler run; on the dispatcher's thread."""
+        if self._subscription._take_answer(answer):  # noqa: SLF001
+            pool.current().submit(self._subscription.drain, is_urgent=self._subscription._source.is_urgent)  # noqa: SLF001
+
+
+IN_THREAD: Final = _InThread()
+"""Runs handlers on threads of the pool."""

@@ -1,0 +1,66 @@
+"""Handlers in an event loop, plain or ``async def``."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import logging
+from typing import TYPE_CHECKING, Any, Final
+
+from gocore_etcd._internal.shared.call_async import post
+from gocore_etcd._internal.shared.events import NOTHING
+from gocore_etcd._internal.shared.handlers import Runner
+from gocore_etcd._internal.shared.log import say
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Coroutine
+
+    from gocore_etcd._internal.shared.call import Call
+    from gocore_etcd._internal.shared.handlers import Subscription
+    from gocore_etcd._native import Answer
+
+MAX_EVENTS_PER_TURN: Final = 16
+"""How many events are handled before other tasks of the loop have their turn."""
+
+
+class _InLoop(Runner):
+    """Runs handlers in the running event loop. A subscription ends with its loop."""
+
+    def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
+        def arrived(answer: Answer) -> Coroutine[Any, Any, None] | None:
+            return _drain(subscription) if subscription._take_answer(answer) else None  # noqa: SLF001
+
+        return post(call, arrived)
+
+
+IN_LOOP: Final = _InLoop()
+"""Runs handlers in the running event loop."""
+
+
+async def _drain(subscription: Subscription) -> None:
+    """Call the handler for all events that there are. An ``async def`` one is awaited before the next event."""
+    done = 0
+    try:
+        while (event := subscription._next_event()) is not NOTHING:  # noqa: SLF001
+            await _handle(subscription, event)
+            done += 1
+            if done % MAX_EVENTS_PER_TURN == 0:
+                await asyncio.sleep(0)
+    except BaseException:
+        # The loop is ending, and the subscription with it.
+        subscription.cancel()
+        raise
+
+
+async def _handle(subscription: Subscription, event: object) -> None:
+    try:
+        result = subscription._handler(event)  # noqa: SLF001
+        if inspect.isawaitable(result):
+            await result
+    except asyncio.CancelledError:
+        task = asyncio.current_task()
+        if task is not None and task.cancelling():
+            raise
+        say(logging.ERROR, "a handler was cancelled", trace=True)
+    except Exception:  # noqa: BLE001
+        say(logging.ERROR, "a handler raised", trace=True)

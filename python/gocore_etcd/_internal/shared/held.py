@@ -1,0 +1,174 @@
+"""The base classes of what a client holds until it is released. Each adds to the one before it.
+
+- ``ReleasableBase``: registrations, published keys and candidacies
+- ``LosableBase``: leases
+- ``OwnedBase``: locks, runs of jobs and leaderships
+
+``held_sync.py`` and ``held_async.py`` add the methods that wait.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, ClassVar, TypeVar
+
+from gocore_etcd._errors import DeadlineExceededError, LostError
+from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
+from gocore_etcd._internal.shared.block_exit import Leaving
+from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.handlers import Once, Runner, Subscription
+from gocore_etcd._loss import LossReason, read_reason
+from gocore_etcd._time import Timeout, limit, request_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._native import Candidacy, Guard, Leadership, Lease, Lock, Publication, Registration, Run
+
+N = TypeVar("N")
+W = TypeVar("W", bound="OwnedBase")
+
+
+class ReleasableBase:
+    """What all of these share, blocking and asyncio."""
+
+    _release_op: ClassVar[str]
+    """The name of the release in errors."""
+    _native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
+
+    def __init__(
+        self, client: ClientBase, native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
+    ) -> None:
+        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        self._client = client
+        self._native = native
+
+    def __repr__(self) -> str:
+        kind = type(self)
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._shown()}>"
+
+    def _shown(self) -> str:
+        """Return the name and state that ``repr`` shows."""
+        raise NotImplementedError
+
+    def _runner(self) -> Runner:
+        """Give what runs its handlers."""
+        raise NotImplementedError
+
+    def _enter(self) -> None:
+        """Begin a ``with`` block."""
+        self._check_entry()
+        self._client._outage.forget()  # noqa: SLF001
+
+    def _leaving(self, error: BaseException | None) -> Leaving:
+        """Return what handles the end of a ``with`` block that this exception leaves."""
+        return Leaving(self._client._outage, error)  # noqa: SLF001
+
+    def _check_entry(self) -> None:
+        """Raise if it is no longer held, before the body of a ``with`` runs."""
+
+    def _is_inherited(self) -> bool:
+        """Whether it belongs to the parent of this forked process, which must not release it."""
+        return self._client._is_inherited()  # noqa: SLF001
+
+    def _release(self, timeout: Timeout) -> Call[None]:
+        """Release it."""
+        op, native = self._release_op, self._native
+        nanos = request_limit(op, timeout)
+        return Call(op, lambda: native.release(nanos), nothing, cancels=False)
+
+    def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
+        """Release it at the end of a ``with`` block that this exception leaves."""
+        return self._release(timeout)
+
+
+class LosableBase(ReleasableBase):
+    """What locks, leaderships and leases share: they end when they are released or lost."""
+
+    _op: ClassVar[str]
+    """The first part of the operation names in errors."""
+    _native: Lock | Run | Leadership | Lease
+
+    @property
+    def loss_reason(self) -> LossReason | None:
+        """Why it was lost. None while it is held, and after its owner has released it. Never waits."""
+        return read_reason(self._native.loss_reason)
+
+    def on_lost(self, handler: Callable[[], object]) -> Subscription:
+        """Call ``handler()`` once if this is lost, but not if it is released, which closing the client also does.
+
+        The blocking API calls it on a daemon thread, where it may block. asyncio calls it in the running loop, where it
+        may be ``async def``. Exceptions are logged. The call comes after the loss; for an exact answer use
+        ``is_held()``, ``is_leader()`` or ``is_alive()``.
+        """
+        runner = self._runner()
+        runner.check(handler)
+        # The subscription must not keep this object alive, because deleting it releases the lock, leadership or lease.
+        return Subscription(Once(self._loss(None)), lambda lost: handler() if lost else None, runner).begin()
+
+    def _holds(self) -> bool:
+        return self._native.is_held()
+
+    def _loss(self, timeout: Timeout) -> Call[bool]:
+        """Wait until it ends. The result is whether it was lost; if not, it was released."""
+        op, native = f"{self._op}.wait_lost", self._native
+        nanos = limit(op, timeout)
+        return Call(op, lambda: native.wait_lost(nanos), same)
+
+
+class OwnedBase(LosableBase):
+    """What locks and leaderships share: they have one owner at a time."""
+
+    _states: ClassVar[tuple[str, str]]
+    """How ``repr`` shows that it is held, and that it is not."""
+    _native: Lock | Leadership | Run
+
+    @property
+    def key(self) -> str:
+        """The full key, ``{prefix}/locks/{key}`` or ``{prefix}/elections/{key}``, without the contender's part."""
+        return self._native.key
+
+    @property
+    def token(self) -> int:
+        """The fencing token. It increases strictly from owner to owner of this key.
+
+        This holds until the cluster is restored from a backup. Pass the token to systems that can refuse a lower one.
+        """
+        return self._native.token
+
+    def remaining(self) -> float:
+        """Return for how many seconds it stays held if etcd confirms no further renewal; 0 once it is no longer held.
+
+        The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue.
+        """
+        return self._native.remaining()
+
+    def guard(self) -> Guard:
+        """Return a condition that etcd checks, for ``kv.txn(guard=...)``. It is true while this owner holds the key."""
+        return self._native.guard()
+
+    def _shown(self) -> str:
+        return f"{self.key!r} token={self.token} {self._states[0 if self._holds() else 1]}"
+
+    def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
+        op, native = f"{self._op}.put", self._native
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        under = lease_id(op, lease)
+        return Call(op, lambda: native.put(nanos, wanted, content, under), same)
+
+    def _check_entry(self) -> None:
+        if not self._holds():
+            op = f"{self._op}.enter"
+            raise LostError(f"{op}: lost: it is {self._states[1]} any more key={self.key}", op=op, key=self.key)
+
+
+def at_once(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
+    """Return what converts the answer to a single attempt. It raises if another owner was in the way: ``taken_by``."""
+
+    def finish(native: N | None) -> W:
+        if native is None:
+            message = f"{op}: deadline exceeded: {taken_by} key={key} (retryable)"
+            raise DeadlineExceededError(message, op=op, key=key, retryable=True)
+        return make(native)
+
+    return finish

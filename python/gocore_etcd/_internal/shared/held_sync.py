@@ -1,0 +1,76 @@
+"""The blocking base classes of what a client holds until it is released, such as locks and leaderships."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from gocore_etcd._errors import DeadlineExceededError
+from gocore_etcd._internal.shared.call import run_sync
+from gocore_etcd._internal.shared.handlers import IN_THREAD
+from gocore_etcd._internal.shared.held import LosableBase, OwnedBase, ReleasableBase
+from gocore_etcd._time import DEFAULT, Timeout
+
+if TYPE_CHECKING:
+    from types import TracebackType
+
+    from gocore_etcd._internal.shared.arguments import Key, Value
+    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd.lease import Lease
+
+
+class Releasable(ReleasableBase):
+    """A context manager that releases the object at the end."""
+
+    def _runner(self) -> Runner:
+        return IN_THREAD
+
+    def __enter__(self) -> Self:
+        self._enter()
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if not self._is_inherited():
+            with self._leaving(error) as timeout:
+                run_sync(self._release_after(error, timeout))
+
+
+class Losable(LosableBase, Releasable):
+    """What blocking locks, leaderships and leases share."""
+
+    def wait_lost(self, *, timeout: Timeout = DEFAULT) -> bool:
+        """Wait until this is lost or released, and return True. Return False if it is still held at the limit.
+
+        Args:
+            timeout: seconds; no limit by default. 0 only checks.
+
+        """
+        if timeout == 0:
+            return not self._holds()
+        try:
+            run_sync(self._loss(timeout))
+        except DeadlineExceededError:
+            return False
+        return True
+
+
+class Owned(OwnedBase, Losable):
+    """What blocking locks and leaderships share."""
+
+    def put(self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT) -> int:
+        """Write a key if this is still held when etcd applies the write, and return the revision.
+
+        Args:
+            key: the full key, as in :class:`Kv`.
+            value: the value.
+            lease: the lease, or its id, with which the key is deleted; 0 means none.
+            timeout: seconds, retries included; by default the client's ``request_timeout``.
+
+        Raises:
+            LostError: it is not held, according to this client or to etcd. Nothing was written, unless
+                ``maybe_applied`` is set: then it was lost while the answer was awaited.
+            NotFoundError: the lease does not exist.
+
+        """
+        return run_sync(self._put(key, value, lease, timeout))

@@ -1,0 +1,165 @@
+"""Starts the library's threads with the first client, and closes everything at the end of the program."""
+
+from __future__ import annotations
+
+import warnings
+import weakref
+from contextlib import ExitStack
+from functools import partial
+from time import monotonic
+from typing import TYPE_CHECKING, Protocol
+
+from gocore_etcd._internal.shared import children, dispatch, lazy, threads
+from gocore_etcd._internal.shared import log as _log
+
+if TYPE_CHECKING:
+    from gocore_etcd._native import Answer, Operation
+
+EXIT_LIMIT = 1.0
+"""How long closing all clients may delay the end of the program, in seconds."""
+
+
+class Closable(Protocol):
+    """A client, blocking or asyncio, as far as the end of the program needs it."""
+
+    _closing: bool
+    """Whether the application has started to close it."""
+
+    def _begin_close(self) -> Operation:
+        """Close it, even if that was started before."""
+
+
+class _State:
+    """The threads and clients of this process. A forked child starts without any."""
+
+    def __init__(self) -> None:
+        self.lock = threads.RLock()
+        self.thread: threads.Thread | None = None
+        """The dispatcher's thread."""
+        self.log: _log.Reader | None = None
+        self.clients: dict[int, weakref.ref[Closable]] = {}
+        self.closing: set[_Closed] = set()
+
+
+_state = _State()
+
+
+def _begin_anew() -> None:
+    # The parent's lock may stay locked for ever, because its threads do not exist here. Its clients must not be closed
+    # here.
+    global _state  # noqa: PLW0603
+    _state = _State()
+
+
+dispatch.after_fork(_begin_anew)
+
+
+def start_threads(op: str) -> None:
+    """Start the threads that a client or another source of answers needs, unless they run."""
+    state, answers = _state, dispatch.running(op)
+    with state.lock:
+        if state.thread is None:
+            lazy.load()
+            # Set only after the thread has started. If that fails, the next call must try again.
+            state.thread = threads.start(partial(dispatch.run, answers), "gocore-etcd-dispatch")
+            children.before_exit(end)
+        if state.log is None:
+            state.log = _log.Reader()
+
+
+def add_client(client: Closable) -> None:
+    """Register a client, to be closed at the end of the program unless the application closes it before."""
+    clients, number = _state.clients, id(client)
+    clients[number] = weakref.ref(client, lambda _: clients.pop(number, None))
+
+
+def remove_client(client: Closable) -> None:
+    """Remove a client that was closed. Call this only after the answer to the close has arrived."""
+    _state.clients.pop(id(client), None)
+
+
+def open_clients() -> list[Closable]:
+    """Return the clients of this process that were not closed."""
+    return [client for reference in list(_state.clients.values()) if (client := reference()) is not None]
+
+
+def close_behind(client: Closable) -> None:
+    """Close a client that nobody refers to any more, in the background. The end of the program waits for it."""
+    # Once the program is ending, `end` closes everything, or the native handle does when it is dropped.
+    if not dispatch.has_ended():
+        _begin_close(_state, client)
+
+
+def warn_unclosed(client: Closable, shown: str) -> None:
+    """Warn that the application has not closed a client. ``shown`` is its ``repr`` from before it was closed."""
+    warnings.warn(f"unclosed {shown}", ResourceWarning, source=client, stacklevel=2)
+
+
+def _begin_close(state: _State, client: Closable) -> None:
+    closed = _Closed(state.closing)
+    state.closing.add(closed)
+    process = dispatch.process()
+    try:
+        process.post(client._begin_close(), closed)  # noqa: SLF001
+    except BaseException:  # a signal's, for example: then the operation goes on without a waiter
+        process.forget(closed.number)
+        state.closing.discard(closed)
+        raise
+
+
+class _Closed(dispatch.Waiter):
+    """Waits for one client to be closed."""
+
+    while_ending = True
+
+    def __init__(self, closing: set[_Closed]) -> None:
+        self._closing = closing
+        self._done = threads.Signal()
+
+    def complete(self, _answer: Answer) -> None:
+        self._closing.discard(self)
+        self._done.give()
+
+    def wait(self, until: float) -> None:
+        self._done.wait(max(0.0, until - monotonic()))
+
+
+def end() -> None:
+    """Close all clients and end the threads, at the end of the program."""
+    # This runs after the application's non-daemon threads have ended. Until then they may use their clients.
+    state, answers = _state, dispatch.process()
+    if answers.ended:
+        return
+    until = monotonic() + EXIT_LIMIT
+
+    def left() -> float:
+        return max(0.1, until - monotonic())
+
+    # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
+    # later and return to an interpreter that has ended.
+    with ExitStack() as ending:
+        answers.ended = True
+        if (log := state.log) is not None:
+            ending.callback(lambda: log.stop(left()))
+        if (thread := state.thread) is not None:
+            ending.callback(lambda: thread.join(left()))
+        ending.callback(answers.queue.close)
+        answers.queue.leave_behind()
+        unclosed = _close_all(state, until)
+    for client, shown in unclosed:
+        warn_unclosed(client, shown)
+
+
+def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
+    """Close all clients and wait until they are closed.
+
+    Return those that the application has left open, each with its ``repr`` from before.
+    """
+    dispatch.process().close_mailboxes()
+    clients = open_clients()
+    unclosed = [(client, repr(client)) for client in clients if not client._closing]  # noqa: SLF001
+    for client in clients:
+        _begin_close(state, client)
+    for closed in list(state.closing):
+        closed.wait(until)
+    return unclosed

@@ -1,0 +1,48 @@
+"""The library's log, in the loggers ``gocore_etcd.transport``, ``gocore_etcd.session`` and so on.
+
+It reports connections, endpoints that go down or return, retries, sessions that are suspect or lost, and watches that
+resume. It never contains secrets. The handlers of Python's logging run on a daemon thread of their own. If they are
+slow, only the log is delayed; its oldest records are then dropped, and their number is logged.
+"""
+
+from __future__ import annotations
+
+import logging
+from contextlib import suppress
+from typing import Final
+
+from gocore_etcd._internal.shared import threads
+from gocore_etcd._native import Log
+
+NAME: Final = "gocore_etcd"
+
+
+def say(level: int, text: str, *args: object, name: str = NAME, trace: bool = False) -> None:
+    """Log a message. Errors of the application's filters and handlers are suppressed: they would end the caller."""
+    with suppress(Exception):
+        logger = logging.getLogger(name)
+        if not logger.hasHandlers():
+            # If logging is not configured, Python writes warnings to stderr without the logger's name.
+            text = f"{NAME}: {text}"
+        logger.log(level, text, *args, exc_info=trace, stacklevel=2)
+
+
+class Reader:
+    """The thread that passes the library's log records to Python's logging."""
+
+    def __init__(self) -> None:
+        self._log = Log()
+        self._thread = threads.start(self._run, "gocore-etcd-log")
+
+    def stop(self, limit: float) -> None:
+        """Pass on the remaining records, and end within ``limit`` seconds."""
+        self._log.close()
+        self._thread.join(limit)
+
+    def _run(self) -> None:
+        while (taken := self._log.take()) is not None:
+            lines, dropped = taken
+            if dropped:
+                say(logging.WARNING, "%d records of the log were dropped: its handlers are too slow", dropped)
+            for level, target, text in lines:
+                say(level, "%s", text, name=".".join([NAME, *target.split("::")[1:]]))

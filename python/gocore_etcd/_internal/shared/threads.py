@@ -1,0 +1,109 @@
+"""System threads and locks, even where gevent or eventlet has replaced Python's with greenlets.
+
+The dispatcher and the threads of handlers wait in native code, which would block every greenlet. Waiting for an answer
+lets the other greenlets run.
+"""
+
+from __future__ import annotations
+
+import _thread
+import sys
+import threading
+import time
+from _queue import Empty, SimpleQueue  # gevent and eventlet replace those in `queue`
+from _thread import TIMEOUT_MAX, RLock  # these two are never replaced
+from types import BuiltinFunctionType
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+__all__ = ["Empty", "RLock", "Signal", "SimpleQueue", "Thread", "are_greenlets", "sleep", "start"]
+
+MIN_PAUSE: Final = 0.001
+MAX_PAUSE: Final = 0.05
+"""How long a waiting greenlet sleeps before it checks again, in seconds: at first the minimum, later the maximum."""
+
+
+def are_greenlets() -> bool:
+    """Whether Python's threads are greenlets now."""
+    return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
+
+
+def _original(name: str) -> Any:
+    """Return the member of ``_thread`` that had this name before it was patched."""
+    found: Any = getattr(_thread, name)
+    # A library that was not imported cannot have patched it.
+    if not isinstance(found, BuiltinFunctionType) and (gevent := sys.modules.get("gevent.monkey")) is not None:
+        found = gevent.get_original("_thread", name)
+    if not isinstance(found, BuiltinFunctionType) and (eventlet := sys.modules.get("eventlet.patcher")) is not None:
+        found = getattr(eventlet.original("_thread"), name)
+    return found
+
+
+def sleep(seconds: float) -> None:
+    """Block this system thread. ``time.sleep`` may have been replaced with a function for greenlets."""
+    lock = _original("allocate_lock")()
+    lock.acquire()
+    lock.acquire(timeout=seconds)
+
+
+class Signal:
+    """An event that any thread sets once, and one thread waits for."""
+
+    __slots__ = ("_given",)
+
+    def __init__(self) -> None:
+        self._given = _original("allocate_lock")()
+        self._given.acquire()
+
+    def give(self) -> None:
+        """Set the event, even before anybody waits for it. Never blocks."""
+        self._given.release()
+
+    def wait(self, seconds: float = -1) -> bool:
+        """Wait for the event, for at most ``seconds`` if given. Return whether it was set."""
+        if not are_greenlets():
+            return bool(self._given.acquire(timeout=min(seconds, TIMEOUT_MAX)))
+        until = None if seconds < 0 else time.monotonic() + seconds
+        pause = MIN_PAUSE
+        while not self._given.acquire(blocking=False):
+            if until is not None and time.monotonic() >= until:
+                return False
+            time.sleep(pause)
+            pause = min(1.5 * pause, MAX_PAUSE)
+        return True
+
+
+class SystemThread:
+    """A daemon thread of the system, for programs in which `threading` would start a greenlet."""
+
+    def __init__(self, target: Callable[[], object]) -> None:
+        self._target = target
+        self._ended = _original("allocate_lock")()
+
+    def start(self) -> None:
+        """Start the thread. Raises RuntimeError if the system provides no thread."""
+        self._ended.acquire()
+        _original("start_new_thread")(self._run, ())
+
+    def join(self, timeout: float) -> None:
+        """Wait for the end of the thread, for at most ``timeout`` seconds."""
+        if self._ended.acquire(timeout=timeout):
+            self._ended.release()
+
+    def _run(self) -> None:
+        try:
+            self._target()
+        finally:
+            self._ended.release()
+
+
+Thread: TypeAlias = threading.Thread | SystemThread
+
+
+def start(target: Callable[[], object], name: str) -> Thread:
+    """Start a daemon thread. Raises RuntimeError if the system provides none."""
+    thread = SystemThread(target) if are_greenlets() else threading.Thread(target=target, name=name, daemon=True)
+    thread.start()
+    return thread

@@ -1,0 +1,6 @@
+//! Configuration: documents, the sources that store them, and the manager.
+
+pub(crate) mod custom_source;
+pub(crate) mod document;
+pub(crate) mod manager;
+pub(crate) mod source;

@@ -1,0 +1,139 @@
+//! Configuration documents: trees of plain values.
+
+mod values;
+
+use std::collections::BTreeMap;
+
+use gocore_etcd_core::Document as CoreDocument;
+use gocore_etcd_core::config::{Map, Value};
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyKeyError;
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyTuple, PyType};
+use serde::de::DeserializeOwned;
+
+use crate::shared::error::raise;
+
+/// Returns the document as a new tree of dicts.
+pub(crate) fn dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
+    values::dict(py, document.nested())
+}
+
+/// A configuration: a tree of values with text keys, and the revision at which it was read or saved.
+///
+/// Values are None, bool, int (64 bits), float, str, lists and dicts. Dataclasses, pydantic models and other objects
+/// that can be converted to these are accepted too.
+#[pyclass(frozen, mapping, module = "gocore_etcd")]
+pub(crate) struct Document(pub(crate) CoreDocument);
+
+#[pymethods]
+impl Document {
+    #[new]
+    #[pyo3(signature = (values=None, revision=0))]
+    fn new(values: Option<&Bound<'_, PyAny>>, revision: i64) -> PyResult<Self> {
+        let root = values.map(values::root).transpose()?.unwrap_or_default();
+        Ok(Self(CoreDocument::new(root).with_revision(revision)))
+    }
+
+    /// The store revision at which it was read or saved; 0 if it was neither.
+    #[getter]
+    fn revision(&self) -> i64 {
+        self.0.revision()
+    }
+
+    /// What was ignored when the document was read, each with its place: a tag such as ``!secret``, or a second document.
+    #[getter]
+    fn warnings<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
+        PyTuple::new(py, self.0.warnings())
+    }
+
+    /// Return the value at a dotted path such as ``server.port``, or the default.
+    ///
+    /// Case does not matter. The value may be a whole dict.
+    #[pyo3(signature = (path, default=None))]
+    fn get(&self, py: Python<'_>, path: &str, default: Option<Py<PyAny>>) -> PyResult<Option<Py<PyAny>>> {
+        self.0.get(path).map_or(Ok(default), |value| values::object(py, value).map(Some))
+    }
+
+    /// Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
+    fn flat<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        values::dict(py, &self.0.flat())
+    }
+
+    /// Return the document as a new tree of dicts.
+    fn nested<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        dict(py, &self.0)
+    }
+
+    /// The values together with how they were written, as `gocore_etcd._internal.config.written` has them.
+    fn _written(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        values::written_map(py, &self.0.written())
+    }
+
+    fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {
+        let value = self.0.get(path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
+        values::object(py, value)
+    }
+
+    fn __contains__(&self, path: &str) -> bool {
+        self.0.get(path).is_some()
+    }
+
+    fn __eq__(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+
+    fn __repr__(&self, py: Python<'_>) -> PyResult<String> {
+        let nested = self.nested(py)?.repr()?;
+        Ok(match self.revision() {
+            0 => format!("Document({nested})"),
+            revision => format!("Document({nested}, revision={revision})"),
+        })
+    }
+
+    fn __reduce__(slf: &Bound<'_, Self>) -> PyResult<Py<PyAny>> {
+        let (py, document) = (slf.py(), slf.get());
+        let (yaml, warnings) = (document.0.to_yaml(), document.0.warnings());
+        if warnings.is_empty() && yaml == CoreDocument::new(document.0.nested().clone()).to_yaml() {
+            return (slf.get_type(), (document.nested(py)?, document.revision())).into_py_any(py);
+        }
+        (slf.get_type().getattr("_unpickled")?, (yaml, document.revision(), warnings)).into_py_any(py)
+    }
+
+    /// Restores a document that knows how its values were written. Stored pickles contain this name.
+    #[classmethod]
+    fn _unpickled(class: &Bound<'_, PyType>, yaml: &str, revision: i64, warnings: Vec<String>) -> PyResult<Self> {
+        let document = CoreDocument::from_yaml(yaml).map_err(|error| raise(class.py(), &error))?;
+        Ok(Self(document.with_revision(revision).with_warnings(warnings)))
+    }
+}
+
+/// Converts a scalar, for example text from an environment variable, to the type `kind` ("bool", "int", "float" or
+/// "str") by the core's rules. None if that is impossible.
+#[pyfunction]
+pub(crate) fn config_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Option<Py<PyAny>>> {
+    let document = CoreDocument::new(Map::from([(String::new(), values::plain_value(value)?)]));
+    let read = match kind {
+        "bool" => read::<bool>(&document),
+        "int" => read::<i64>(&document).or_else(|| read::<u64>(&document)),
+        "float" => read::<f64>(&document),
+        _ => read::<String>(&document),
+    };
+    read.map(|read| values::object(value.py(), &read)).transpose()
+}
+
+/// The nanoseconds of a duration as Go writes it. None if the string is not one.
+#[pyfunction]
+pub(crate) fn config_parse_duration(text: &str) -> Option<i128> {
+    gocore_etcd_core::config::engine::parse_duration(text)
+}
+
+/// A duration as Go writes it.
+#[pyfunction]
+pub(crate) fn config_format_duration(nanoseconds: i128) -> String {
+    gocore_etcd_core::config::engine::format_duration(nanoseconds)
+}
+
+fn read<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {
+    document.to::<BTreeMap<String, T>>().ok()?.into_values().next().map(Into::into)
+}

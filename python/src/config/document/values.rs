@@ -1,0 +1,183 @@
+//! Converts the values of a document from and to Python objects.
+
+use gocore_etcd_core::bridge::invalid;
+use gocore_etcd_core::config::engine::{Written, WrittenMap};
+use gocore_etcd_core::config::{Map, Value};
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyTypeError;
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyBool, PyDict, PyFloat, PyInt, PyList, PyMapping, PyString, PyTuple};
+
+use crate::shared::error::raise;
+
+const OP: &str = "config.document";
+
+/// Limits the recursion, because a list can contain itself. Sources allow fewer levels; the core checks that when it
+/// saves.
+const MAX_DEPTH: usize = 100;
+
+/// The position of a value in the document, for error messages.
+enum Place<'a> {
+    Root,
+    Key(&'a Place<'a>, &'a str),
+    Item(&'a Place<'a>, usize),
+}
+
+impl Place<'_> {
+    fn path(&self) -> String {
+        match self {
+            Self::Root => "document".to_owned(),
+            Self::Key(Self::Root, key) => (*key).to_owned(),
+            Self::Key(above, key) => format!("{}.{key}", above.path()),
+            Self::Item(above, index) => format!("{}[{index}]", above.path()),
+        }
+    }
+
+    /// The top-level key under which the value lies.
+    fn top(&self) -> &Self {
+        match self {
+            Self::Root | Self::Key(Self::Root, _) => self,
+            Self::Key(above, _) | Self::Item(above, _) => above.top(),
+        }
+    }
+
+    fn refused(&self, py: Python<'_>, why: &str) -> PyErr {
+        raise(py, &invalid(OP, &self.path(), why))
+    }
+}
+
+/// Converts a dict, or an object that can be converted to one, to the root of a document.
+pub(super) fn root(values: &Bound<'_, PyAny>) -> PyResult<Map> {
+    match plain_value(values)? {
+        Value::Map(root) => Ok(root),
+        _ => Err(PyTypeError::new_err(format!(
+            "a document must be a dict, a dataclass or a pydantic model, not {}",
+            values.get_type().name()?
+        ))),
+    }
+}
+
+/// Converts a value that is the whole document.
+pub(super) fn plain_value(object: &Bound<'_, PyAny>) -> PyResult<Value> {
+    value(object, &Place::Root, 0)
+}
+
+fn value(object: &Bound<'_, PyAny>, place: &Place<'_>, depth: usize) -> PyResult<Value> {
+    let py = object.py();
+    if depth > MAX_DEPTH {
+        return Err(place.top().refused(py, "is nested too deeply, or contains itself"));
+    }
+    if object.is_none() {
+        return Ok(Value::Null);
+    }
+    // Before int, because bool is a subclass of int.
+    if let Ok(truth) = object.cast::<PyBool>() {
+        return Ok(truth.is_true().into());
+    }
+    if object.is_instance_of::<PyInt>() {
+        let whole = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
+        return whole.map_err(|_| place.refused(py, "is too large: whole numbers have 64 bits"));
+    }
+    if let Ok(number) = object.cast::<PyFloat>() {
+        return Ok(number.value().into());
+    }
+    if let Ok(text) = object.cast::<PyString>() {
+        return Ok(text.to_str().map_err(|_| place.refused(py, "is no text: it has surrogates"))?.into());
+    }
+    // Copy the items first, so that another thread cannot change the list during the conversion.
+    if object.is_instance_of::<PyList>() || object.is_instance_of::<PyTuple>() {
+        let items = object.try_iter()?.collect::<PyResult<Vec<_>>>()?;
+        let items = items.iter().enumerate().map(|(index, item)| value(item, &Place::Item(place, index), depth + 1));
+        return Ok(Value::List(items.collect::<PyResult<_>>()?));
+    }
+    if let Ok(entries) = object.cast::<PyMapping>() {
+        return map(&entries.items()?, place, depth + 1);
+    }
+    value(&plain(object, place)?, place, depth + 1)
+}
+
+fn map(entries: &Bound<'_, PyList>, place: &Place<'_>, depth: usize) -> PyResult<Value> {
+    let mut map = Map::new();
+    for entry in entries {
+        let (key, entry): (Bound<'_, PyAny>, Bound<'_, PyAny>) = entry.extract()?;
+        let Ok(key) = key.cast::<PyString>() else {
+            let (whose, kind) = (place.path(), key.get_type().name()?);
+            return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
+        };
+        let key = key.to_str().map_err(|_| place.refused(entry.py(), "has a key that is no text"))?;
+        map.insert(key.to_owned(), value(&entry, &Place::Key(place, key), depth)?);
+    }
+    Ok(Value::Map(map))
+}
+
+/// Converts other objects, such as dataclasses, with the Python function `gocore_etcd._internal.config.plain.plain`.
+fn plain<'py>(object: &Bound<'py, PyAny>, place: &Place<'_>) -> PyResult<Bound<'py, PyAny>> {
+    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    let py = object.py();
+    let plain = PLAIN.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
+        Ok(py.import("gocore_etcd._internal.config.plain")?.getattr("plain")?.unbind())
+    });
+    plain?.bind(py).call1((object, place.path()))
+}
+
+/// Converts a map to a dict.
+pub(super) fn dict<'py>(py: Python<'py>, map: &Map) -> PyResult<Bound<'py, PyDict>> {
+    let dict = PyDict::new(py);
+    for (key, value) in map {
+        dict.set_item(key, object(py, value)?)?;
+    }
+    Ok(dict)
+}
+
+pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
+    match value {
+        Value::Null => Ok(py.None()),
+        Value::Bool(truth) => truth.into_py_any(py),
+        Value::Int(number) => number.into_py_any(py),
+        Value::Uint(number) => number.into_py_any(py),
+        Value::Float(number) => number.into_py_any(py),
+        Value::Text(text) => text.into_py_any(py),
+        Value::List(items) => {
+            let items = items.iter().map(|item| object(py, item)).collect::<PyResult<Vec<_>>>()?;
+            PyList::new(py, items)?.into_py_any(py)
+        }
+        Value::Map(map) => dict(py, map)?.into_py_any(py),
+    }
+}
+
+/// Converts a value to a plain object, or to one that also tells how it was written.
+fn written(py: Python<'_>, value: &Written) -> PyResult<Py<PyAny>> {
+    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    match value {
+        Written::Scalar { value, text: None } => object(py, value),
+        Written::Scalar { value, text: Some(text) } => {
+            class(py, &PLAIN, "Plain")?.call1((object(py, value)?, text))?.into_py_any(py)
+        }
+        Written::List(items) => {
+            let items = items.iter().map(|item| written(py, item)).collect::<PyResult<Vec<_>>>()?;
+            PyList::new(py, items)?.into_py_any(py)
+        }
+        Written::Map(map) => written_map(py, map),
+        Written::Variable { text, parsed } => {
+            class(py, &VARIABLE, "Variable")?.call1((text, written(py, parsed)?))?.into_py_any(py)
+        }
+    }
+}
+
+pub(super) fn written_map(py: Python<'_>, map: &WrittenMap) -> PyResult<Py<PyAny>> {
+    static PART: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    let entries = PyDict::new(py);
+    for (key, value) in &map.entries {
+        entries.set_item(key, written(py, value)?)?;
+    }
+    class(py, &PART, "Part")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
+}
+
+fn class<'py>(py: Python<'py>, class: &PyOnceLock<Py<PyAny>>, name: &str) -> PyResult<Bound<'py, PyAny>> {
+    let found = class.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
+        Ok(py.import("gocore_etcd._internal.config.written")?.getattr(name)?.unbind())
+    });
+    Ok(found?.bind(py).clone())
+}

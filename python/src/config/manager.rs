@@ -1,0 +1,171 @@
+//! The configuration manager: the core's engine, with the conversion and validation of settings done in Python.
+
+pub(crate) mod candidate;
+mod setup;
+pub(crate) mod streams;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use gocore_etcd_core::Error;
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime};
+use gocore_etcd_core::config::FlagOptions;
+use gocore_etcd_core::config::engine::{Engine, Flag, Given};
+use pyo3::prelude::*;
+use tokio::sync::broadcast;
+
+use self::setup::SetupArgument;
+use crate::shared::call::enter;
+use crate::shared::error::exception;
+
+/// How many problems are kept for a slow handler. The log contains all of them.
+const MAX_PROBLEMS: usize = 64;
+
+/// The settings object that Python made from a configuration.
+type Value = Arc<Py<PyAny>>;
+
+/// The configuration manager of a program.
+#[pyclass(frozen, weakref, module = "gocore_etcd._native")]
+pub(crate) struct ConfigManager(ForkGuarded<Arc<Shared>>);
+
+struct Shared {
+    engine: Engine<Value>,
+    problems: Mutex<broadcast::Sender<Error>>,
+    runtime: Runtime,
+}
+
+impl Shared {
+    fn problems(&self) -> MutexGuard<'_, broadcast::Sender<Error>> {
+        self.problems.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn reset(&self) {
+        *self.problems() = broadcast::Sender::new(MAX_PROBLEMS);
+        self.engine.reset();
+    }
+
+    fn report(&self, problem: Error) {
+        // If there is no listener, the send fails. The problem is in the log anyway.
+        drop(self.problems().send(problem));
+    }
+}
+
+#[pymethods]
+impl ConfigManager {
+    /// Reads and sends nothing. `defaults` is in force until a configuration is accepted.
+    #[new]
+    fn new(py: Python<'_>, setup: SetupArgument<'_>, defaults: Py<PyAny>) -> PyResult<Self> {
+        let op = "config.manager";
+        enter(py, op, || {
+            Ok(Self(ForkGuarded::new(Arc::new(Shared {
+                engine: Engine::new(setup.into_setup(op)?, Arc::new(defaults))?,
+                problems: Mutex::new(broadcast::Sender::new(MAX_PROBLEMS)),
+                runtime: Runtime::shared(op)?,
+            }))))
+        })
+    }
+
+    /// The configuration in force. This takes no lock, so it also works in a forked child, which sees the parent's last
+    /// value.
+    fn get(&self, py: Python<'_>) -> Py<PyAny> {
+        self.0.peek().engine.get().clone_ref(py)
+    }
+
+    /// Why the configuration in force may not be the newest, as an exception; None if nothing is known to be wrong.
+    fn last_error(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        let op = "config.last_error";
+        let error = enter(py, op, || Ok(self.0.get(op)?.engine.last_error()))?;
+        error.map(|error| exception(py, &error)).transpose()
+    }
+
+    /// For how many seconds there may have been a newer configuration than the one in force; None before the first read.
+    fn age(&self, py: Python<'_>) -> PyResult<Option<f64>> {
+        let op = "config.age";
+        enter(py, op, || Ok(self.0.get(op)?.engine.age().map(|age| age.as_secs_f64())))
+    }
+
+    /// The configuration in force, as the start of a change.
+    fn given(&self, py: Python<'_>) -> PyResult<ConfigGiven> {
+        let op = "config.write";
+        enter(py, op, || Ok(ConfigGiven(Arc::new(self.0.get(op)?.engine.given()))))
+    }
+
+    /// The command-line flags. The arguments describe some paths, and name those of secrets.
+    fn flags(
+        &self,
+        py: Python<'_>,
+        descriptions: Vec<(String, String)>,
+        secrets: Vec<String>,
+    ) -> PyResult<Vec<ConfigFlag>> {
+        let op = "config.flags";
+        enter(py, op, || {
+            let engine = &self.0.get(op)?.engine;
+            // Fields of the type may have no value in the defaults, for example those of an optional part.
+            let paths: Vec<_> = engine
+                .flags(&FlagOptions::new())?
+                .iter()
+                .map(|flag| flag.path.join(".").to_lowercase() + ".")
+                .collect();
+            let exists = |path: &&String| paths.iter().any(|known| known.starts_with(&(path.to_lowercase() + ".")));
+            let options = secrets.iter().filter(exists).fold(FlagOptions::new(), |options, path| options.secret(path));
+            let descriptions = descriptions.iter().filter(|(path, _)| exists(&path));
+            let options = descriptions.fold(options, |options, (path, text)| options.describe(path, text));
+            Ok(engine.flags(&options)?.into_iter().map(ConfigFlag).collect())
+        })
+    }
+
+    /// Sets the value of a flag, for all later reads.
+    fn set_flag(&self, py: Python<'_>, flag: &ConfigFlag, value: &str) -> PyResult<()> {
+        let op = "config.flags";
+        enter(py, op, || self.0.get(op)?.engine.set_flag(&flag.0, value))
+    }
+
+    /// Reports that a change handler has raised an exception.
+    fn handler_failed(&self, why: &str) {
+        if let Ok(shared) = self.0.get("config.on_change") {
+            shared.report(shared.engine.handler_failed(why));
+        }
+    }
+
+    /// Puts the defaults in force again and ends watches and listeners.
+    fn reset(&self, py: Python<'_>) -> PyResult<()> {
+        let op = "config.reset";
+        enter(py, op, || {
+            self.0.get(op)?.reset();
+            Ok(())
+        })
+    }
+}
+
+/// Ends the listeners, because no change can follow. In a forked child the listeners belong to the parent.
+impl Drop for ConfigManager {
+    fn drop(&mut self) {
+        if let Ok(shared) = self.0.get("config.manager") {
+            shared.reset();
+        }
+    }
+}
+
+/// The command-line flag of one value.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigFlag(Flag);
+
+#[pymethods]
+impl ConfigFlag {
+    /// Its name, the placeholder for its value (empty for a boolean), and its help text.
+    fn usage(&self) -> (&str, &str, &str) {
+        (&self.0.name, self.0.placeholder, &self.0.help)
+    }
+}
+
+/// A configuration that was in force when a program began to change it.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigGiven(Arc<Given<Value>>);
+
+#[pymethods]
+impl ConfigGiven {
+    /// The settings object.
+    #[getter]
+    fn value(&self, py: Python<'_>) -> Py<PyAny> {
+        self.0.value().clone_ref(py)
+    }
+}

@@ -1,0 +1,146 @@
+//! Reading and writing. Both produce a candidate, which Python converts and then accepts or refuses.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use gocore_etcd_core::bridge::{ForkGuarded, failed};
+use gocore_etcd_core::config::engine::Candidate;
+use gocore_etcd_core::{ErrorKind, Result};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use super::{ConfigGiven, ConfigManager, Shared, Value};
+use crate::config::document::Document;
+use crate::shared::call::{Call, enter};
+use crate::shared::error::exception;
+use crate::shared::operation::Operation;
+
+/// A configuration that Python may accept or refuse. Dropping it changes nothing.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigCandidate(ForkGuarded<Offer>);
+
+struct Offer {
+    candidate: Mutex<Option<Candidate<Value>>>,
+    shared: Arc<Shared>,
+    /// Whether the watch produced it. Then no caller gets the error of a refusal, and it is reported to
+    /// `config_problems` instead.
+    watched: bool,
+}
+
+impl ConfigCandidate {
+    pub(super) fn object(
+        py: Python<'_>,
+        candidate: Candidate<Value>,
+        shared: Arc<Shared>,
+        watched: bool,
+    ) -> PyResult<Py<PyAny>> {
+        Self(ForkGuarded::new(Offer { candidate: Mutex::new(Some(candidate)), shared, watched })).into_py_any(py)
+    }
+}
+
+impl Offer {
+    fn take(&self, op: &'static str) -> Result<Candidate<Value>> {
+        let candidate = self.candidate.lock().unwrap_or_else(PoisonError::into_inner).take();
+        candidate.ok_or_else(|| failed(ErrorKind::Internal, op, "the candidate was decided on already"))
+    }
+}
+
+#[pymethods]
+impl ConfigCandidate {
+    /// The merged document.
+    #[getter]
+    fn document(&self, py: Python<'_>) -> PyResult<Document> {
+        let op = "config.candidate";
+        enter(py, op, || {
+            let candidate = self.0.get(op)?.candidate.lock().unwrap_or_else(PoisonError::into_inner);
+            Ok(Document(candidate.as_ref().map(|candidate| candidate.document().clone()).unwrap_or_default()))
+        })
+    }
+
+    /// Refuses the configuration; the one in force stays. Returns the exception for the caller of `config_read` or
+    /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
+    fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
+        let op = "config.refuse";
+        let (next, offer) = enter(py, op, || {
+            let offer = self.0.get(op)?;
+            let next = offer.take(op)?.fall_back(why);
+            if let (Err(error), true) = (&next, offer.watched) {
+                offer.shared.report(error.clone());
+            }
+            Ok((next, offer))
+        })?;
+        let error = match next {
+            Ok(candidate) => return Self::object(py, candidate, Arc::clone(&offer.shared), offer.watched),
+            Err(error) => error,
+        };
+        exception(py, &error)
+    }
+}
+
+/// Starts reading all sources; the answer is a `ConfigCandidate`. With `watches`, a watch begins afterwards, also after a
+/// retryable error. With `waits`, there is none: it tries again.
+#[pyfunction]
+pub(crate) fn config_read(
+    py: Python<'_>,
+    manager: &ConfigManager,
+    limit: Option<i64>,
+    watches: bool,
+    waits: bool,
+) -> PyResult<Operation> {
+    let op = "config.read";
+    let call = Call::read(op, limit);
+    enter(py, op, || {
+        let shared = manager.0.get(op)?.clone();
+        let engine = shared.engine.clone();
+        let read = async move { if watches { engine.read_to_watch(waits).await } else { engine.read().await } };
+        let runtime = shared.runtime.clone();
+        Ok(Operation::prepare(&runtime, call, read, |py, candidate| {
+            ConfigCandidate::object(py, candidate, shared, false)
+        }))
+    })
+}
+
+/// Starts computing the configuration that would be in force if `document` were stored; the answer is a
+/// `ConfigCandidate`. `document` was made from `given`. If `is_strict`, it is a conflict if somebody else has stored the
+/// same new value.
+#[pyfunction]
+pub(crate) fn config_write(
+    py: Python<'_>,
+    manager: &ConfigManager,
+    limit: Option<i64>,
+    document: &Document,
+    given: &ConfigGiven,
+    is_strict: bool,
+) -> PyResult<Operation> {
+    let op = "config.write";
+    let call = Call::read(op, limit);
+    let (document, given) = (document.0.clone(), given.0.clone());
+    enter(py, op, || {
+        let shared = manager.0.get(op)?.clone();
+        let engine = shared.engine.clone();
+        let write = async move { engine.write_to(&given, document, is_strict).await };
+        let runtime = shared.runtime.clone();
+        Ok(Operation::prepare(&runtime, call, write, |py, candidate| {
+            ConfigCandidate::object(py, candidate, shared, false)
+        }))
+    })
+}
+
+/// Starts putting a candidate in force; the answer is None. A candidate from `config_write` is stored first. `document`
+/// is `value` converted back to a document.
+#[pyfunction]
+pub(crate) fn config_accept(
+    py: Python<'_>,
+    candidate: &ConfigCandidate,
+    limit: Option<i64>,
+    document: &Document,
+    value: Py<PyAny>,
+) -> PyResult<Operation> {
+    let op = "config.write";
+    let call = Call::write(op, limit);
+    let document = document.0.clone();
+    enter(py, op, || {
+        let offer = candidate.0.get(op)?;
+        let accept = offer.take(op)?.accept(document, Arc::new(value));
+        Ok(Operation::prepare(&offer.shared.runtime, call, accept, |py, ()| Ok(py.None())))
+    })
+}

@@ -1,0 +1,72 @@
+//! The event streams of a manager: candidates from its sources, changes and problems.
+
+use futures_util::stream;
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::config::engine::Change;
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use tokio::sync::broadcast::error::RecvError;
+
+use super::candidate::ConfigCandidate;
+use super::{ConfigManager, Value};
+use crate::shared::call::enter;
+use crate::shared::error::Failure;
+use crate::shared::event_stream::EventStream;
+
+/// Watches all sources. It yields a `ConfigCandidate` whenever the configuration may have changed. Problems go to the
+/// streams of `config_problems`.
+#[pyfunction]
+pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
+    let op = "config.watch";
+    enter(py, op, || {
+        let shared = manager.0.get(op)?;
+        let owner = shared.clone();
+        let candidates = stream::unfold((shared.engine.watch()?, shared.clone()), |(mut watch, shared)| async move {
+            loop {
+                match watch.next().await {
+                    Ok(candidate) => return Some((Ok(candidate), (watch, shared))),
+                    Err(error) if error.kind() == ErrorKind::Closed => return None,
+                    Err(error) => shared.report(error),
+                }
+            }
+        });
+        let offer = move |py: Python<'_>, candidate| ConfigCandidate::object(py, candidate, owner.clone(), true);
+        Ok(EventStream::new(&shared.runtime, op, candidates, offer))
+    })
+}
+
+/// The changes of the configuration in force. It yields (old, new) and ends with a reset.
+#[pyfunction]
+pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
+    let op = "config.on_change";
+    enter(py, op, || {
+        let shared = manager.0.get(op)?;
+        let changes = stream::unfold(shared.engine.changes(), |mut changes| async move {
+            let change = changes.next().await?;
+            Some((Ok(change), changes))
+        });
+        let change =
+            |py: Python<'_>, Change { old, new }: Change<Value>| (old.clone_ref(py), new.clone_ref(py)).into_py_any(py);
+        Ok(EventStream::new(&shared.runtime, op, changes, change))
+    })
+}
+
+/// The problems that occur while the sources are watched. It yields tuples of one `Failure` each and ends with a reset.
+#[pyfunction]
+pub(crate) fn config_problems(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
+    let op = "config.on_error";
+    enter(py, op, || {
+        let shared = manager.0.get(op)?;
+        let problems = stream::unfold(shared.problems().subscribe(), |mut problems| async move {
+            loop {
+                match problems.recv().await {
+                    Ok(problem) => return Some((Ok(problem), problems)),
+                    Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Closed) => return None,
+                }
+            }
+        });
+        // In a tuple, because the consumer raises a `Failure` that is yielded alone.
+        Ok(EventStream::new(&shared.runtime, op, problems, |py, problem| (Failure(problem),).into_py_any(py)))
+    })
+}

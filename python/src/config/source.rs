@@ -1,0 +1,242 @@
+//! Sources of configuration documents: etcd, or a YAML file.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed};
+use gocore_etcd_core::config::engine::CustomSource;
+use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
+use gocore_etcd_core::{
+    ConfigChange, ConfigSourceOptions, Document as CoreDocument, ErrorKind, EtcdSource, FileSource, Result, Source,
+};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::config::document::Document;
+use crate::shared::call::{Call, enter, limit_of};
+use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::operation::Operation;
+
+/// A source that stores one document.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigSource(ForkGuarded<Inner>);
+
+struct Inner {
+    place: Place,
+    runtime: Runtime,
+}
+
+#[derive(Clone)]
+enum Place {
+    Etcd(EtcdSource),
+    File(FileSource),
+    Custom(CustomSource),
+}
+
+impl Place {
+    fn source(&self) -> &dyn Source {
+        match self {
+            Self::Etcd(source) => source,
+            Self::File(source) => source,
+            Self::Custom(source) => source,
+        }
+    }
+
+    fn in_etcd(self, op: &'static str) -> Result<EtcdSource> {
+        match self {
+            Self::Etcd(source) => Ok(source),
+            Self::File(_) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+            Self::Custom(_) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
+        }
+    }
+
+    /// Applies `limit` to each request of the source. Returns the limit that remains for the operation as a whole.
+    /// There is none for etcd, where the request itself times out, because it knows whether it may have been applied.
+    fn within(&self, limit: Limit) -> (Self, Limit) {
+        match (self.clone(), limit.for_request()) {
+            (Self::Etcd(source), Some(timeout)) => (Self::Etcd(source.with_timeout(timeout)), Limit::Never),
+            (Self::Etcd(source), None) => (Self::Etcd(source), Limit::Never),
+            (file, _) => (file, limit),
+        }
+    }
+}
+
+#[pymethods]
+impl ConfigSource {
+    /// The key prefix of the document in etcd, or the path of its file.
+    #[getter]
+    fn place(&self) -> &str {
+        self.0.peek().place.source().name()
+    }
+
+    /// Starts listing the recorded versions; the answer is a list of tuples with the fields of `ConfigVersion`.
+    fn history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        let op = "config.history";
+        let list = |place: Place| async move { place.in_etcd(op)?.history().await };
+        let fields =
+            |ConfigVersion { version, revision, time, user, host, action, message, by_others, size, .. }| {
+                let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+                (version, revision, time, user, host, action, message, by_others, size)
+            };
+        let convert =
+            move |py: Python<'_>, all: Vec<_>| all.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py);
+        enter(py, op, || self.begin(Call::read(op, limit), list, convert))
+    }
+
+    /// Starts reading the document of a version, or the one before the last change; the answer is a `Document`.
+    fn load_version(&self, py: Python<'_>, limit: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
+        let op = "config.load_version";
+        let load = |place: Place| async move { place.in_etcd(op)?.load_version(version).await };
+        enter(py, op, || self.begin(Call::read(op, limit), load, document))
+    }
+
+    /// Starts saving a version again, or undoing the last change; the answer is the new revision.
+    fn rollback(
+        &self,
+        py: Python<'_>,
+        limit: Option<i64>,
+        version: Option<i64>,
+        if_revision: Option<i64>,
+        message: String,
+    ) -> PyResult<Operation> {
+        let op = "config.rollback";
+        let save = |place: Place| async move {
+            let source = place.in_etcd(op)?.with_message(&message);
+            match if_revision {
+                Some(revision) => source.rollback_if(version, revision).await,
+                None => source.rollback(version).await,
+            }
+        };
+        enter(py, op, || self.begin(Call::write(op, limit), save, |py, revision| revision.into_py_any(py)))
+    }
+
+    /// Starts deleting all recorded versions; the answer is None.
+    fn forget_history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        let op = "config.forget_history";
+        let forget = |place: Place| async move { place.in_etcd(op)?.forget_history().await };
+        enter(py, op, || self.begin(Call::write(op, limit), forget, |py, ()| Ok(py.None())))
+    }
+}
+
+impl ConfigSource {
+    pub(crate) fn custom(source: CustomSource, runtime: Runtime) -> Self {
+        Self(ForkGuarded::new(Inner { place: Place::Custom(source), runtime }))
+    }
+
+    /// The source, for a manager.
+    ///
+    /// # Errors
+    /// WrongContext in a forked child.
+    pub(crate) fn source(&self, op: &'static str) -> Result<Arc<dyn Source>> {
+        Ok(match self.0.get(op)?.place.clone() {
+            Place::Etcd(source) => Arc::new(source),
+            Place::File(source) => Arc::new(source),
+            Place::Custom(source) => Arc::new(source),
+        })
+    }
+
+    fn begin<T, F>(
+        &self,
+        call: Call<'_>,
+        work: impl FnOnce(Place) -> F,
+        convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
+    ) -> Result<Operation>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        let Inner { place, runtime } = self.0.get(call.op)?;
+        let (within, limit) = place.within(call.limit);
+        let call = Call { key: place.source().name().as_bytes(), limit, ..call };
+        Ok(Operation::prepare(runtime, call, work(within), convert))
+    }
+}
+
+/// The configuration `name` in etcd. `limit` applies to each of its calls that has no limit of its own. Sends nothing.
+/// `history` has the limits for versions and bytes, if saves are recorded.
+#[pyfunction]
+pub(crate) fn config_source(
+    py: Python<'_>,
+    client: &Client,
+    name: &str,
+    allow_nested_name: bool,
+    history: Option<(Option<usize>, Option<u64>)>,
+    limit: Option<i64>,
+) -> PyResult<ConfigSource> {
+    let op = "config.source";
+    enter(py, op, || {
+        let connection = client.connection(op)?;
+        let mut source = connection.client.config_source_with(name, ConfigSourceOptions { allow_nested_name })?;
+        if let Some((versions, bytes)) = history {
+            let options = HistoryOptions::default();
+            let options = versions.map_or(options, |max| options.max_versions(max));
+            source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
+        }
+        let (place, _) = Place::Etcd(source).within(limit_of(limit));
+        Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: connection.runtime.clone() })))
+    })
+}
+
+/// The file `{path}/{name}.yaml`. Reads nothing.
+#[pyfunction]
+pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult<ConfigSource> {
+    let op = "config.file";
+    enter(py, op, || {
+        let place = Place::File(FileSource::new(path, name)?);
+        Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: Runtime::shared(op)? })))
+    })
+}
+
+/// Starts reading the document; the answer is a `Document`.
+#[pyfunction]
+pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, limit: Option<i64>) -> PyResult<Operation> {
+    let op = "config.load";
+    let call = Call::read(op, limit);
+    enter(py, op, || source.begin(call, |place| async move { place.source().load().await }, document))
+}
+
+/// Starts replacing the document, with `if_revision` only if it still has that revision; the answer is the new
+/// revision.
+#[pyfunction]
+pub(crate) fn config_save(
+    py: Python<'_>,
+    source: &ConfigSource,
+    limit: Option<i64>,
+    document: &Document,
+    if_revision: Option<i64>,
+    message: String,
+) -> PyResult<Operation> {
+    let op = "config.save";
+    let call = Call::write(op, limit);
+    let document = document.0.clone();
+    let save = |place: Place| async move {
+        let place = if message.is_empty() { place } else { Place::Etcd(place.in_etcd(op)?.with_message(&message)) };
+        match if_revision {
+            Some(revision) => place.source().save_if(&document, revision).await,
+            None => place.source().save(&document).await,
+        }
+    };
+    enter(py, op, || source.begin(call, save, |py, revision| revision.into_py_any(py)))
+}
+
+/// Starts watching the document; it yields (`Document` or None, revision, changed paths).
+#[pyfunction]
+pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<EventStream> {
+    let op = "config.watch";
+    enter(py, op, || {
+        let Inner { place, runtime } = source.0.get(op)?;
+        let watch = place.source().watch()?;
+        Ok(EventStream::new(runtime, op, until_closed!(watch), change))
+    })
+}
+
+fn document(py: Python<'_>, document: CoreDocument) -> PyResult<Py<PyAny>> {
+    Document(document).into_py_any(py)
+}
+
+fn change(py: Python<'_>, change: ConfigChange) -> PyResult<Py<PyAny>> {
+    let ConfigChange { document, revision, changed } = change;
+    (document.map(Document), revision, changed).into_py_any(py)
+}

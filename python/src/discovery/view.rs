@@ -1,0 +1,154 @@
+//! A live list of the instances of a service.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::{ForkGuarded, key_of};
+use gocore_etcd_core::{Descriptor, PickOptions, ServiceView as CoreView, ViewOptions};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::closable::Closable;
+use crate::discovery::descriptors;
+use crate::registry::descriptor::descriptor;
+use crate::shared::call::{Call, enter};
+use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::operation::Operation;
+
+const OP: &str = "discovery.view";
+
+/// A live list of instances. It ends when it is closed, or when its last reference is dropped.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ServiceView(Closable<CoreView>);
+
+#[pymethods]
+impl ServiceView {
+    fn instances(&self, py: Python<'_>) -> PyResult<Vec<Py<PyAny>>> {
+        descriptors(py, self.0.view(py)?.instances())
+    }
+
+    fn pick(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        self.0.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
+    }
+
+    /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return a
+    /// true value for it.
+    fn call(
+        &self,
+        py: Python<'_>,
+        metadata: (BTreeMap<String, String>, BTreeMap<String, String>),
+        filter: Option<&Bound<'_, PyAny>>,
+        key: Option<&str>,
+        weighted: bool,
+    ) -> PyResult<Option<ServiceCall>> {
+        let raised = Cell::new(None);
+        let accepts = |instance: &Descriptor| {
+            let accepts =
+                || filter.map_or(Ok(true), |filter| filter.call1((descriptor(py, instance.clone())?,))?.is_truthy());
+            // After an exception, which is raised in the end, no further instance matters.
+            let first = raised.take();
+            let (accepted, error) = match first {
+                Some(error) => (false, Some(error)),
+                None => accepts().map_or_else(|error| (false, Some(error)), |accepted| (accepted, None)),
+            };
+            raised.set(error);
+            accepted
+        };
+        let mut options = PickOptions::new().weighted(weighted);
+        options = metadata.0.iter().fold(options, |options, (key, value)| options.with_metadata(key, value));
+        options = metadata.1.iter().fold(options, |options, (key, value)| options.prefer(key, value));
+        if filter.is_some() {
+            options = options.filter(&accepts);
+        }
+        if let Some(key) = key {
+            options = options.key(key);
+        }
+        let call = self.0.view(py)?.call(&options);
+        raised.take().map_or(Ok(()), Err)?;
+        Ok(call.map(|call| ServiceCall(ForkGuarded::new(call))))
+    }
+
+    /// Reports whether a call of an instance has succeeded. A closed view needs no reports, and the call may have
+    /// outlived it.
+    fn report(&self, name: &str, id: &str, address: &str, succeeded: bool) {
+        let Ok(view) = self.0.get() else { return };
+        let instance = Descriptor::new(name, id, address);
+        if succeeded { view.report_success(&instance) } else { view.report_failure(&instance) }
+    }
+
+    /// The key of the service, for errors.
+    #[getter]
+    fn key(&self, py: Python<'_>) -> PyResult<String> {
+        Ok(key_of(&self.0.view(py)?).to_owned())
+    }
+
+    #[getter]
+    fn revision(&self, py: Python<'_>) -> PyResult<i64> {
+        Ok(self.0.view(py)?.revision())
+    }
+
+    fn keeps_last(&self, py: Python<'_>) -> PyResult<bool> {
+        Ok(self.0.view(py)?.keeps_last())
+    }
+
+    /// How long changes may have been missing from the list, in seconds.
+    fn age(&self, py: Python<'_>) -> PyResult<f64> {
+        Ok(self.0.view(py)?.age().as_secs_f64())
+    }
+
+    /// Closes the view. Does nothing in a forked child, where it belongs to the parent.
+    fn close(&self) {
+        self.0.close();
+    }
+}
+
+/// A call of one instance.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ServiceCall(ForkGuarded<gocore_etcd_core::ServiceCall>);
+
+#[pymethods]
+impl ServiceCall {
+    fn instance(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        descriptor(py, self.0.peek().instance().clone())
+    }
+
+    /// Does nothing in a forked child, where the view belongs to the parent.
+    fn report(&self, succeeded: bool) {
+        let Ok(call) = self.0.get(OP) else { return };
+        if succeeded { call.succeeded() } else { call.failed() }
+    }
+}
+
+/// Starts a view of a service.
+#[pyfunction]
+pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_last: u64) -> PyResult<ServiceView> {
+    enter(py, OP, || {
+        let connection = client.connection(OP)?.clone();
+        let options = ViewOptions { keep_last: Duration::from_nanos(keep_last) };
+        let view = connection.client.service_view_with(name, options)?;
+        Ok(ServiceView(Closable::new(OP, key_of(&view).to_owned(), connection, view)))
+    })
+}
+
+/// Starts waiting until the list was read and has at least `min_instances`; the answer is None.
+#[pyfunction]
+pub(crate) fn view_wait_synced(
+    py: Python<'_>,
+    view: &ServiceView,
+    limit: Option<i64>,
+    min_instances: usize,
+) -> PyResult<Operation> {
+    view.0.wait(
+        py,
+        Call::read("discovery.wait_synced", limit),
+        |view| async move { view.wait_synced(min_instances).await },
+    )
+}
+
+/// The present list, then each new one.
+#[pyfunction]
+pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
+    view.0.events(py, |view| until_closed!(view.changes()), |py, list| descriptors(py, list)?.into_py_any(py))
+}

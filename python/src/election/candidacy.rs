@@ -1,0 +1,95 @@
+//! Campaigning in the background.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gocore_etcd_core::{CandidacyState, bridge};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::election::leadership::Leadership;
+use crate::held::Releasable;
+use crate::shared::call::{Call, enter};
+use crate::shared::error::{raise, unknown};
+use crate::shared::event_stream::EventStream;
+use crate::shared::operation::Operation;
+
+/// A candidacy. When its last reference is dropped, it ends in the background.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Candidacy(Releasable<gocore_etcd_core::Candidacy>);
+
+#[pymethods]
+impl Candidacy {
+    #[getter]
+    fn key(&self) -> &str {
+        self.0.key()
+    }
+
+    /// The state: ("waiting", place or None), ("leading", token), ("lost",) or ("resigned",).
+    #[getter]
+    fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        let op = "candidacy.state";
+        state(py, enter(py, op, || Ok(self.0.get(op)?.state()))?)
+    }
+
+    /// Whether it leads now. Always false in a forked child, where the candidacy belongs to the parent.
+    fn is_leader(&self) -> bool {
+        self.0.get("candidacy.is_leader").is_ok_and(gocore_etcd_core::Candidacy::is_leader)
+    }
+
+    /// The leadership while it leads, else None.
+    #[getter]
+    fn leadership(&self, py: Python<'_>) -> PyResult<Option<Leadership>> {
+        let op = "candidacy.leadership";
+        enter(py, op, || {
+            let connection = self.0.connection(op)?;
+            let leadership = self.0.get(op)?.leadership();
+            Ok(leadership.map(|leadership| Leadership::new(connection.clone(), leadership)))
+        })
+    }
+
+    /// Starts resigning; the answer is None.
+    fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        let call = Call::write("candidacy.resign", limit);
+        self.0.release(py, call, |candidacy| async move { candidacy.resign().await })
+    }
+}
+
+/// Starts campaigning in the background.
+#[pyfunction]
+pub(crate) fn election_candidacy(
+    py: Python<'_>,
+    client: &Client,
+    key: &str,
+    identity: &str,
+    ttl: u64,
+) -> PyResult<Candidacy> {
+    let op = "election.candidacy";
+    enter(py, op, || {
+        let connection = client.connection(op)?.clone();
+        let begun = connection.client.candidacy(key, identity, Duration::from_nanos(ttl))?;
+        let key = begun.key().to_owned();
+        Ok(Candidacy(Releasable::new(connection, key, Arc::new(begun))))
+    })
+}
+
+/// The state now, then each change, and each failure that does not pass by itself.
+#[pyfunction]
+pub(crate) fn candidacy_news(py: Python<'_>, candidacy: &Candidacy) -> PyResult<EventStream> {
+    let op = "election.candidacy";
+    enter(py, op, || {
+        let news = bridge::candidacy_news(candidacy.0.get(op)?);
+        Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, news, state))
+    })
+}
+
+fn state(py: Python<'_>, state: CandidacyState) -> PyResult<Py<PyAny>> {
+    match state {
+        CandidacyState::Waiting { place } => ("waiting", place).into_py_any(py),
+        CandidacyState::Leading { token } => ("leading", token).into_py_any(py),
+        CandidacyState::Lost => ("lost",).into_py_any(py),
+        CandidacyState::Resigned => ("resigned",).into_py_any(py),
+        other => Err(raise(py, &unknown("election.candidacy", other))),
+    }
+}

@@ -1,0 +1,114 @@
+//! The methods that the classes of locks, leaderships and leases share. They are macros because a class can have only
+//! one block of methods, to which each adds its own.
+
+use gocore_etcd_core::LossReason;
+use gocore_etcd_core::Result;
+use pyo3::prelude::*;
+
+use crate::shared::error::unknown;
+
+/// Defines the methods of a class that can be lost. `$op` begins the names of its operations. `$is_held` and `$release`
+/// are methods of the core's type.
+macro_rules! losable_methods {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+        #[pymethods]
+        impl $class {
+            /// Whether it is held. Always false in a forked child, where it belongs to the parent.
+            fn is_held(&self) -> bool {
+                self.0.get(concat!($op, ".is_held")).is_ok_and(|held| held.$is_held())
+            }
+
+            /// Why it was lost; None if it was not.
+            #[getter]
+            fn loss_reason(&self, py: Python<'_>) -> PyResult<Option<&'static str>> {
+                let op = concat!($op, ".loss_reason");
+                crate::shared::call::enter(py, op, || crate::held::methods::reason_name(op, self.0.get(op)?.loss_reason()))
+            }
+
+            /// Starts waiting until it is no longer held; the answer is true if it was lost, false if it was released.
+            /// The wait does not keep it held.
+            fn wait_lost(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), limit);
+                crate::shared::call::enter(py, call.op, || {
+                    let loss = self.0.get(call.op)?.loss();
+                    self.0.begin(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
+                })
+            }
+
+            /// Starts releasing it; the answer is None.
+            fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::write($release_op, limit);
+                self.0.release(py, call, |held| async move { held.$release().await })
+            }
+
+            $($own)*
+        }
+    };
+}
+
+/// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and guarded writes.
+macro_rules! owned_methods {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+        crate::held::methods::losable_methods! { $class, $op, $is_held, $release as $release_op, {
+            #[getter]
+            fn key(&self) -> &str {
+                self.0.key()
+            }
+
+            #[getter]
+            fn token(&self) -> i64 {
+                self.0.peek().token()
+            }
+
+            /// In seconds. 0 in a forked child.
+            fn remaining(&self) -> f64 {
+                self.0.get(concat!($op, ".remaining")).map_or(0.0, |held| held.remaining().as_secs_f64())
+            }
+
+            /// A condition for transactions: this owner still holds it.
+            fn guard(&self) -> crate::held::methods::Guard {
+                crate::held::methods::Guard(self.0.peek().guard())
+            }
+
+            /// Starts a put that etcd applies only if it is still held; the answer is its revision.
+            fn put(
+                &self,
+                py: Python<'_>,
+                limit: Option<i64>,
+                key: &[u8],
+                value: &[u8],
+                lease: i64,
+            ) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::write(concat!($op, ".put"), limit);
+                let (key, value) = (key.to_vec(), value.to_vec());
+                let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
+                crate::shared::call::enter(py, call.op, || {
+                    self.0.begin(
+                        call,
+                        |held| async move { held.put_with(key, value, options).await },
+                        |py, revision| revision.into_py_any(py),
+                    )
+                })
+            }
+
+            $($own)*
+        } }
+    };
+}
+
+pub(crate) use {losable_methods, owned_methods};
+
+/// The name of a loss reason in Python.
+pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Result<Option<&'static str>> {
+    match reason {
+        None => Ok(None),
+        Some(LossReason::Expired) => Ok(Some("expired")),
+        Some(LossReason::Deleted) => Ok(Some("deleted")),
+        Some(LossReason::Closed) => Ok(Some("closed")),
+        Some(other) => Err(unknown(op, other)),
+    }
+}
+
+/// A condition for transactions: the owner still holds its lock or leadership.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Guard(pub(crate) gocore_etcd_core::Guard);

@@ -1,0 +1,58 @@
+//! Keys that live as long as their program.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::begun_publication_pause;
+use gocore_etcd_core::{Kv, Publication as CorePublication, PublishOptions};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::held::Releasable;
+use crate::kv::begin;
+use crate::registry::published_methods;
+use crate::shared::call::{Call, enter};
+use crate::shared::event_stream::EventStream;
+use crate::shared::operation::Operation;
+
+/// A published key. When its last reference is dropped, it is removed in the background.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Publication(Releasable<CorePublication>);
+
+published_methods! { Publication, "publication", begun_publication_pause, unpublish, {
+    #[getter]
+    fn key(&self) -> &[u8] {
+        self.0.peek().key()
+    }
+
+    /// Starts changing the value; the answer is None.
+    fn update(&self, py: Python<'_>, limit: Option<i64>, value: &[u8]) -> PyResult<Operation> {
+        let (call, value) = (Call::write("publication.update", limit), value.to_vec());
+        let update = |publication: Arc<CorePublication>| async move { publication.update(value).await };
+        enter(py, call.op, || self.0.begin(call, update, |py, ()| Ok(py.None())))
+    }
+} }
+
+/// Starts publishing a key; the answer is a `Publication`.
+#[pyfunction]
+pub(crate) fn kv_publish(
+    py: Python<'_>,
+    client: &Client,
+    limit: Option<i64>,
+    key: &[u8],
+    value: &[u8],
+    ttl: u64,
+    flags: (bool, bool),
+) -> PyResult<Operation> {
+    let (call, (exclusive, background)) = (Call::write("kv.publish", limit).with_key(key), flags);
+    let options = PublishOptions::new().exclusive(exclusive).background(background);
+    let (key, value, ttl) = (key.to_vec(), value.to_vec(), Duration::from_nanos(ttl));
+    enter(py, call.op, || {
+        let (owner, name) = (client.connection(call.op)?.clone(), String::from_utf8_lossy(&key).into_owned());
+        let publish = |kv: Kv| async move { kv.publish_with(key, value, ttl, options).await };
+        begin(client, call, publish, |py, held| {
+            Publication(Releasable::new(owner, name, Arc::new(held))).into_py_any(py)
+        })
+    })
+}

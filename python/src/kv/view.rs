@@ -1,0 +1,73 @@
+//! A local copy of a range of keys.
+
+use gocore_etcd_core::KvView as CoreView;
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::closable::Closable;
+use crate::kv::values::KeyValue;
+use crate::kv::{RangeArgument, listed};
+use crate::shared::call::{Call, enter};
+use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::operation::Operation;
+
+const OP: &str = "kv.view";
+
+/// A local copy of a range of keys. It ends when it is closed, or when its last reference is dropped.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct KvView(Closable<CoreView>);
+
+#[pymethods]
+impl KvView {
+    fn get(&self, py: Python<'_>, key: &[u8]) -> PyResult<Option<Py<KeyValue>>> {
+        self.0.view(py)?.get(key).map(|kv| KeyValue::of(py, kv)).transpose()
+    }
+
+    /// As the answer of `kv_list`.
+    fn listing(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        listed(py, self.0.view(py)?.list())
+    }
+
+    fn len(&self, py: Python<'_>) -> PyResult<usize> {
+        Ok(self.0.view(py)?.len())
+    }
+
+    #[getter]
+    fn revision(&self, py: Python<'_>) -> PyResult<i64> {
+        Ok(self.0.view(py)?.revision())
+    }
+
+    /// How long changes may have been missing, in seconds.
+    fn age(&self, py: Python<'_>) -> PyResult<f64> {
+        Ok(self.0.view(py)?.age().as_secs_f64())
+    }
+
+    /// Starts waiting until the range was read and has at least `min_keys`; the answer is None.
+    fn wait_synced(&self, py: Python<'_>, limit: Option<i64>, min_keys: usize) -> PyResult<Operation> {
+        self.0.wait(
+            py,
+            Call::read("kv_view.wait_synced", limit),
+            |view| async move { view.wait_synced(min_keys).await },
+        )
+    }
+
+    /// The revision after the first read, and after each change.
+    fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
+        self.0.events(py, |view| until_closed!(view.changes()), |py, revision| revision.into_py_any(py))
+    }
+
+    fn close(&self) {
+        self.0.close();
+    }
+}
+
+/// Starts a view of a range.
+#[pyfunction]
+pub(crate) fn kv_view(py: Python<'_>, client: &Client, wanted: RangeArgument) -> PyResult<KvView> {
+    enter(py, OP, || {
+        let (connection, first) = (client.connection(OP)?.clone(), wanted.first.to_vec());
+        let view = connection.client.kv().view(wanted.into_range(OP)?)?;
+        Ok(KvView(Closable::new(OP, first, connection, view)))
+    })
+}

@@ -1,0 +1,80 @@
+//! Jobs that start once in a period.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use gocore_etcd_core::bridge::unix_millis;
+use gocore_etcd_core::{Client as CoreClient, Job, OnceOptions, Run as CoreRun};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+
+use crate::client::Client;
+use crate::held::Releasable;
+use crate::held::methods::owned_methods;
+use crate::shared::call::{Call, enter};
+use crate::shared::operation::Operation;
+
+/// A started run. Releasing it records a success. If it is dropped before, it counts as interrupted.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Run(Releasable<CoreRun>);
+
+owned_methods! { Run, "job", is_held, finish as "job.finish", {
+    /// In milliseconds since 1970.
+    #[getter]
+    fn due(&self) -> i64 {
+        unix_millis(self.0.peek().due())
+    }
+
+    #[getter]
+    fn attempt(&self) -> u32 {
+        self.0.peek().attempt()
+    }
+
+    /// Starts recording a failure and releasing the lock; the answer is None.
+    fn fail(&self, py: Python<'_>, limit: Option<i64>, reason: String) -> PyResult<Operation> {
+        self.0.release(py, Call::write("job.fail", limit), |run| async move { run.fail(&reason).await })
+    }
+} }
+
+/// Starts claiming a period; the answer is a `Run` or None. `schedule` is the period in nanoseconds, and the due time in
+/// milliseconds since 1970, which counts if it is given.
+#[pyfunction]
+pub(crate) fn job_once(
+    py: Python<'_>,
+    client: &Client,
+    limit: Option<i64>,
+    name: &str,
+    schedule: (u64, Option<u64>),
+    ttl: u64,
+    retry: bool,
+) -> PyResult<Operation> {
+    let op = "job.once";
+    let (call, name) = (Call::write(op, limit).with_key(name.as_bytes()), name.to_owned());
+    enter(py, op, || {
+        let options = match schedule {
+            (_, Some(due)) => OnceOptions::due(SystemTime::UNIX_EPOCH + Duration::from_millis(due)),
+            (every, None) => OnceOptions::every(Duration::from_nanos(every)),
+        };
+        let (owner, options) = (client.connection(op)?.clone(), options.ttl(Duration::from_nanos(ttl)).retry(retry));
+        let start = |client: CoreClient| async move { client.once_with(&name, options).await };
+        client.begin(call, start, |py, run| {
+            run.map(|run| Run(Releasable::new(owner, run.key().to_owned(), Arc::new(run)))).into_py_any(py)
+        })
+    })
+}
+
+/// Starts listing the last runs; the answer is a list with the fields of each `Job`.
+#[pyfunction]
+pub(crate) fn job_list(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+    let op = "job.list";
+    let fields = |Job { name, due, state, reason, attempt, host, pid, started, duration, token, .. }| {
+        let seconds = duration.map(|duration| duration.as_secs_f64());
+        (name, unix_millis(due), state.as_str(), reason, attempt, host, pid, unix_millis(started), seconds, token)
+    };
+    enter(py, op, || {
+        let list = |client: CoreClient| async move { client.jobs().await };
+        client.begin(Call::read(op, limit), list, move |py, jobs| {
+            jobs.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py)
+        })
+    })
+}

@@ -1,0 +1,57 @@
+//! Converts a service instance from and to Python's `Descriptor`.
+
+use std::collections::BTreeMap;
+
+use gocore_etcd_core::Descriptor;
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyString, PyType};
+use pyo3::{BoundObject, ffi, intern};
+
+/// Python's `Descriptor`.
+#[derive(FromPyObject)]
+pub(crate) struct DescriptorArgument {
+    name: String,
+    id: String,
+    address: String,
+    metadata: BTreeMap<String, String>,
+}
+
+impl From<DescriptorArgument> for Descriptor {
+    fn from(argument: DescriptorArgument) -> Self {
+        let DescriptorArgument { name, id, address, metadata } = argument;
+        Self { name, id, address, metadata }
+    }
+}
+
+/// Raises InvalidArgumentError if the instance could not be registered.
+#[pyfunction]
+pub(crate) fn descriptor_validate(py: Python<'_>, info: DescriptorArgument) -> PyResult<()> {
+    crate::shared::call::enter(py, "descriptor.validate", || Descriptor::from(info).validate())
+}
+
+/// Creates a Python `Descriptor` without calling its constructor, which would take more time than all the rest of
+/// `ServiceView.pick`.
+pub(crate) fn descriptor(py: Python<'_>, descriptor: Descriptor) -> PyResult<Py<PyAny>> {
+    static CLASS: PyOnceLock<Py<PyType>> = PyOnceLock::new();
+    let class = CLASS.import(py, "gocore_etcd._registry", "Descriptor")?;
+    // SAFETY: `Descriptor` is a Python class without a base, so this is how `object.__new__` creates its instances. The
+    // result is a new reference, or NULL with an exception.
+    let created = unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyType_GenericAlloc(class.as_type_ptr(), 0))? };
+    let Descriptor { name, id, address, metadata } = descriptor;
+    set(&created, intern!(py, "name"), name)?;
+    set(&created, intern!(py, "id"), id)?;
+    set(&created, intern!(py, "address"), address)?;
+    set(&created, intern!(py, "metadata"), metadata)?;
+    Ok(created.unbind())
+}
+
+/// Sets a field as `object.__setattr__` does. The class itself is frozen.
+fn set<'py>(object: &Bound<'py, PyAny>, field: &Bound<'py, PyString>, value: impl IntoPyObject<'py>) -> PyResult<()> {
+    let value = value.into_pyobject(object.py()).map_err(Into::into)?.into_any();
+    // SAFETY: all three are live objects, and the interpreter is attached.
+    match unsafe { ffi::PyObject_GenericSetAttr(object.as_ptr(), field.as_ptr(), value.as_ptr()) } {
+        0 => Ok(()),
+        _ => Err(PyErr::fetch(object.py())),
+    }
+}

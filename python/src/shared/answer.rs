@@ -1,0 +1,143 @@
+//! The answer to one operation, and how it reaches the one who waits for it. A thread waits here, without the GIL; or
+//! the answer is sent to a waiter in Python, before it arrives or afterwards.
+
+use std::mem;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::ForkGuarded;
+use pyo3::prelude::*;
+
+use crate::shared::call::enter;
+use crate::shared::error::exception;
+
+/// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher's.
+pub(crate) type Convert = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
+
+/// The answer to a call. It can be taken once. If nobody takes it, dropping it releases the result, except in a forked
+/// child, where the result belongs to the parent.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Answer(ForkGuarded<Mutex<Option<Result<Convert>>>>);
+
+impl Answer {
+    pub(crate) fn new(result: Result<Convert>) -> Self {
+        Self(ForkGuarded::new(Mutex::new(Some(result))))
+    }
+}
+
+#[pymethods]
+impl Answer {
+    /// The result, or an exception for the caller to raise.
+    fn take(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        let op = "answer.take";
+        let answer = enter(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
+        match answer {
+            Some(Ok(convert)) => convert(py),
+            Some(Err(error)) => exception(py, &error),
+            None => Ok(py.None()),
+        }
+    }
+}
+
+/// Waiters in Python, of the dispatcher or of an event loop. They are known by their numbers, because threads that
+/// never attach to the interpreter pass the answers on, so they cannot handle Python objects.
+pub(crate) trait Waiters: Send + Sync {
+    /// Passes an answer on to the waiter with this number. Releases it if no answers are taken any more.
+    fn deliver(&self, waiter: u64, answer: Answer);
+}
+
+/// The state of one answer. It is taken, delivered or released exactly once. It is never released under the lock,
+/// because that may release something in etcd.
+#[derive(Default)]
+pub(crate) struct PendingAnswer {
+    state: Mutex<State>,
+    arrived: Condvar,
+}
+
+enum State {
+    /// It has not arrived. `is_here` tells whether a thread is waiting for it.
+    Awaited { is_here: bool },
+    /// It has not arrived. It goes to the waiter with this number.
+    Sent(Arc<dyn Waiters>, u64),
+    /// It has arrived and can be taken.
+    Arrived(Answer),
+    /// It was taken, delivered or abandoned.
+    Over,
+}
+
+impl Default for State {
+    fn default() -> Self {
+        Self::Awaited { is_here: false }
+    }
+}
+
+impl PendingAnswer {
+    /// To be called when the answer has arrived.
+    pub(crate) fn put(&self, answer: Answer) {
+        let mut state = self.state();
+        match mem::replace(&mut *state, State::Over) {
+            State::Awaited { is_here } => {
+                *state = State::Arrived(answer);
+                drop(state);
+                if is_here {
+                    self.arrived.notify_one();
+                }
+            }
+            State::Sent(waiters, waiter) => {
+                drop(state);
+                waiters.deliver(waiter, answer);
+            }
+            // It was abandoned.
+            State::Arrived(_) | State::Over => {
+                drop(state);
+                drop(answer);
+            }
+        }
+    }
+
+    /// Waits for the answer and takes it. None if it does not arrive within `timeout`.
+    pub(crate) fn wait(&self, timeout: Duration) -> Option<Answer> {
+        let awaited = |state: &mut State| match state {
+            State::Awaited { is_here } => {
+                *is_here = true;
+                true
+            }
+            _ => false,
+        };
+        let (mut state, _) = match self.arrived.wait_timeout_while(self.state(), timeout, awaited) {
+            Ok(waited) => waited,
+            Err(poisoned) => poisoned.into_inner(),
+        };
+        match mem::replace(&mut *state, State::Over) {
+            State::Arrived(answer) => Some(answer),
+            before => {
+                *state = before;
+                None
+            }
+        }
+    }
+
+    /// Sends the answer to this waiter, now or when it arrives.
+    pub(crate) fn send(&self, waiters: Arc<dyn Waiters>, waiter: u64) {
+        let mut state = self.state();
+        match mem::replace(&mut *state, State::Over) {
+            State::Awaited { .. } => *state = State::Sent(waiters, waiter),
+            State::Arrived(answer) => {
+                drop(state);
+                waiters.deliver(waiter, answer);
+            }
+            before => *state = before,
+        }
+    }
+
+    /// Releases the answer, now or when it arrives, because nobody will take it.
+    pub(crate) fn abandon(&self) {
+        let before = mem::replace(&mut *self.state(), State::Over);
+        drop(before);
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,56 @@
+//! How Python enters a function of this module, and the parameters of an operation.
+
+use std::time::Duration;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{Limit, guarded, panic_for_a_test};
+use pyo3::prelude::*;
+
+use crate::shared::error::raise;
+
+/// The parameters of an operation.
+#[derive(Clone, Copy)]
+pub(crate) struct Call<'a> {
+    pub(crate) op: &'static str,
+    /// Added to errors that have no key.
+    pub(crate) key: &'a [u8],
+    /// Whether the operation writes. If it is cancelled or times out, the error then says that the write may have been
+    /// applied.
+    pub(crate) writes: bool,
+    pub(crate) limit: Limit,
+}
+
+impl<'a> Call<'a> {
+    pub(crate) fn read(op: &'static str, limit: Option<i64>) -> Self {
+        Self { op, key: b"", writes: false, limit: limit_of(limit) }
+    }
+
+    pub(crate) fn write(op: &'static str, limit: Option<i64>) -> Self {
+        Self { writes: true, ..Self::read(op, limit) }
+    }
+
+    pub(crate) fn with_key(self, key: &'a [u8]) -> Self {
+        Self { key, ..self }
+    }
+}
+
+/// The default of a call, as Python gives it.
+pub(crate) const DEFAULT_LIMIT: Option<i64> = Some(-1);
+
+/// Converts nanoseconds. None means no limit, a negative number the default of the call.
+pub(crate) fn limit_of(nanos: Option<i64>) -> Limit {
+    match nanos.map(u64::try_from) {
+        None => Limit::Never,
+        Some(Ok(nanos)) => Limit::After(Duration::from_nanos(nanos)),
+        Some(Err(_)) => Limit::Default,
+    }
+}
+
+/// Runs the body of a function that Python calls. Panics and errors of the library become exceptions.
+pub(crate) fn enter<T>(py: Python<'_>, op: &'static str, work: impl FnOnce() -> Result<T>) -> PyResult<T> {
+    let work = || {
+        panic_for_a_test(op, "entry");
+        work()
+    };
+    guarded(op, work).map_err(|error| raise(py, &error))
+}

@@ -1,0 +1,77 @@
+//! The answers for the dispatcher, a thread of Python that passes them to their waiters. Blocking calls wait for their
+//! own answers first.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::CompletionQueue;
+use pyo3::prelude::*;
+
+use crate::shared::answer::{Answer, Waiters};
+use crate::shared::call::enter;
+use crate::shared::interpreter_gate::{InterpreterGate, away};
+use crate::shared::operation::Operation;
+
+/// The answers for this process. A forked child must create a new queue.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Queue {
+    answers: Arc<CompletionQueue<(u64, Answer)>>,
+    pub(crate) gate: Arc<InterpreterGate>,
+}
+
+impl Waiters for CompletionQueue<(u64, Answer)> {
+    fn deliver(&self, waiter: u64, answer: Answer) {
+        // After the dispatcher has ended, nobody waits: the answer is released here.
+        drop(self.push((waiter, answer)));
+    }
+}
+
+#[pymethods]
+impl Queue {
+    #[new]
+    fn new() -> Self {
+        Self { answers: Arc::default(), gate: Arc::default() }
+    }
+
+    /// Starts an operation if it has not started, and waits for its answer on this thread. None if that does not arrive
+    /// within `nanos` nanoseconds. Signals are not handled meanwhile. If the wait ends after `leave_behind`, this call
+    /// never returns.
+    fn wait(&self, py: Python<'_>, operation: &Operation, nanos: u64) -> PyResult<Option<Answer>> {
+        let mut waiting = enter(py, "operation.wait", || operation.waiting("operation.wait"))?;
+        let timeout = Duration::from_nanos(nanos);
+        let pending = waiting.pending();
+        // Nobody will take the answer, whether it has arrived or not.
+        let left = |answer| {
+            drop(answer);
+            pending.abandon();
+        };
+        Ok(away(py, &self.gate, || waiting.wait(timeout), left))
+    }
+
+    /// Starts an operation if it has not started, and sends its answer to the waiter with this number.
+    fn post(&self, py: Python<'_>, operation: &Operation, waiter: u64) -> PyResult<()> {
+        let op = "operation.post";
+        enter(py, op, || {
+            if let Some((runtime, work)) = operation.send(op, self.answers.clone(), waiter)? {
+                runtime.spawn(work);
+            }
+            Ok(())
+        })
+    }
+
+    /// Waits for at least one answer and takes all, each with its waiter's number. None once the queue is closed and
+    /// empty.
+    fn take(&self, py: Python<'_>) -> Option<Vec<(u64, Answer)>> {
+        py.detach(|| self.answers.take(Duration::MAX))
+    }
+
+    /// To be called when the program ends: from now on, threads that wait for their own answers never return.
+    fn leave_behind(&self, py: Python<'_>) {
+        py.detach(|| self.gate.close());
+    }
+
+    /// Closes the queue. Later answers are released, and `take` returns None once the remaining ones were taken.
+    fn close(&self) {
+        self.answers.close();
+    }
+}

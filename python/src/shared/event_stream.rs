@@ -1,0 +1,143 @@
+//! The events of a watch or an observation, for a consumer in Python. It takes the events that there are, and waits for
+//! more in a call of its own.
+
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use futures_util::{Stream, StreamExt};
+use gocore_etcd_core::bridge::{self, ForkGuarded, Runtime, failed};
+use gocore_etcd_core::{ErrorKind, Result};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use pyo3::types::PyList;
+
+use crate::shared::answer::Convert;
+use crate::shared::call::{Call, enter};
+use crate::shared::dispatcher_queue::Queue;
+use crate::shared::error::Failure;
+use crate::shared::interpreter_gate::away;
+use crate::shared::operation::Operation;
+
+/// Turns a source with a `next` method into a stream. It continues after errors, except Closed, which ends it.
+macro_rules! until_closed {
+    ($source:expr) => {
+        futures_util::stream::unfold(Some($source), |source| async move {
+            let mut source = source?;
+            let event = source.next().await;
+            let is_over = event.as_ref().is_err_and(|error| error.kind() == gocore_etcd_core::ErrorKind::Closed);
+            Some((event, (!is_over).then_some(source)))
+        })
+    };
+}
+
+pub(crate) use until_closed;
+
+/// Events for one consumer. The source ends when the stream is closed, or when its last reference is dropped.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct EventStream(ForkGuarded<Inner>);
+
+type IsCurrent = Box<dyn Fn() -> bool + Send + Sync>;
+
+struct Inner {
+    op: &'static str,
+    runtime: Runtime,
+    /// None once it was closed.
+    open: Mutex<Option<Arc<bridge::EventStream<Convert>>>>,
+    /// Set for an observation.
+    is_current: OnceLock<IsCurrent>,
+}
+
+impl EventStream {
+    /// The events of `source`. `convert` makes the Python objects on the consumer's thread.
+    pub(crate) fn new<E: Send + 'static>(
+        runtime: &Runtime,
+        op: &'static str,
+        source: impl Stream<Item = Result<E>> + Send + 'static,
+        convert: impl Fn(Python<'_>, E) -> PyResult<Py<PyAny>> + Clone + Send + 'static,
+    ) -> Self {
+        let source = source.map(move |event| {
+            let convert = convert.clone();
+            event.map(|event| Box::new(move |py: Python<'_>| convert(py, event)) as Convert)
+        });
+        let open = Mutex::new(Some(Arc::new(bridge::EventStream::new(runtime, op, source))));
+        Self(ForkGuarded::new(Inner { op, runtime: runtime.clone(), open, is_current: OnceLock::new() }))
+    }
+
+    /// Sets the function that tells whether the source is up to date.
+    pub(crate) fn with_is_current(self, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        self.0.peek().is_current.get_or_init(|| Box::new(is_current));
+        self
+    }
+
+    fn inner(&self) -> Result<&Inner> {
+        self.0.get(self.0.peek().op)
+    }
+}
+
+#[pymethods]
+impl EventStream {
+    /// Appends up to `most` available events to `into`, the oldest last. An error among the events is appended as a
+    /// `Failure`, and an event that cannot be converted as the exception for that. Returns whether the stream has
+    /// ended, so that no event follows. Never blocks.
+    ///
+    /// The events go into a list because a return value is lost if a signal interrupts the caller before it has stored
+    /// it. This method runs no Python code, because a signal handler could raise an exception there and an event would
+    /// be lost. It also keeps the GIL: a daemon thread that released it could return to an interpreter that has ended.
+    fn take(&self, py: Python<'_>, into: &Bound<'_, PyList>, most: usize) -> PyResult<bool> {
+        let taken = enter(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
+        for event in taken.events.into_iter().rev() {
+            // If one event cannot be converted, the others must still arrive.
+            let made = event.map_or_else(|error| Failure(error).into_py_any(py), |convert| convert(py));
+            into.append(made.unwrap_or_else(|failed| failed.into_value(py).into_any()))?;
+        }
+        Ok(taken.is_over)
+    }
+
+    /// Starts a call that ends when there is something to take, when nothing will ever follow, or when this is closed.
+    fn ready(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+        enter(py, self.0.peek().op, || {
+            let inner = self.inner()?;
+            let events = inner.events()?;
+            let ready = async move {
+                events.ready().await;
+                Ok(())
+            };
+            Ok(Operation::prepare(&inner.runtime, Call::read(inner.op, limit), ready, |py, ()| Ok(py.None())))
+        })
+    }
+
+    /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos` nanoseconds.
+    /// Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
+    /// `leave_behind`, this call never returns.
+    fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
+        let events = enter(py, self.0.peek().op, || self.inner()?.events())?;
+        Ok(away(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
+    }
+
+    /// Whether changes come at once: of an observation that is open. Never waits.
+    fn is_current(&self) -> bool {
+        let Ok(inner) = self.inner() else { return false };
+        inner.open().is_some() && inner.is_current.get().is_some_and(|is_current| is_current())
+    }
+
+    /// Ends the stream. Does nothing in a forked child, where it belongs to the parent.
+    fn close(&self) {
+        if let Ok(inner) = self.inner() {
+            let events = inner.open().take();
+            // Calls that wait refer to it too, so dropping it is not enough.
+            if let Some(events) = events {
+                events.end();
+            }
+        }
+    }
+}
+
+impl Inner {
+    fn events(&self) -> Result<Arc<bridge::EventStream<Convert>>> {
+        self.open().clone().ok_or_else(|| failed(ErrorKind::Closed, self.op, "it was closed by its owner"))
+    }
+
+    fn open(&self) -> MutexGuard<'_, Option<Arc<bridge::EventStream<Convert>>>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

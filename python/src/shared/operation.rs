@@ -1,0 +1,139 @@
+//! An operation, such as a request or a wait for a lock. It begins when somebody waits for its answer.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::{self, CancelToken, ForkGuarded, Runtime, Work};
+use gocore_etcd_core::{Error, Result};
+use pyo3::prelude::*;
+
+use crate::shared::answer::{Answer, Convert, PendingAnswer, Waiters};
+use crate::shared::call::Call;
+
+/// An operation. Dropping it cancels it, because a signal may interrupt the caller before it has stored the operation.
+/// Operations that release something are not cancelled: if they have not begun, they begin then.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Operation {
+    shared: ForkGuarded<Shared>,
+    goes_on: bool,
+}
+
+struct Shared {
+    operation: bridge::Operation,
+    pending: Arc<PendingAnswer>,
+    /// The work, until it begins.
+    not_started: Mutex<Option<(Runtime, Work)>>,
+}
+
+#[pymethods]
+impl Operation {
+    /// Requests cancellation. The answer is released, unless it was passed on already.
+    fn cancel(&self) {
+        // In a forked child the operation belongs to the parent.
+        if let Ok(shared) = self.shared.get("operation.cancel") {
+            shared.operation.cancel();
+            // Work that has not started never will.
+            drop(shared.take_not_started());
+            shared.pending.abandon();
+        }
+    }
+}
+
+impl Shared {
+    fn take_not_started(&self) -> Option<(Runtime, Work)> {
+        self.not_started.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
+}
+
+impl Operation {
+    /// Prepares `work`. `convert` makes the Python object on the thread that takes the answer, with the GIL held.
+    pub(crate) fn prepare<T: Send + 'static>(
+        runtime: &Runtime,
+        call: Call<'_>,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+        convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
+    ) -> Self {
+        let Call { op, key, writes, limit } = call;
+        let (pending, key) = (Arc::new(PendingAnswer::default()), key.to_vec());
+        let arrives = pending.clone();
+        let complete = move |result: Result<T>| {
+            arrives.put(Answer::new(match result {
+                Ok(value) => Ok(Box::new(move |py: Python<'_>| convert(py, value)) as Convert),
+                Err(error) => Err(with_key(error, &key)),
+            }));
+        };
+        let (operation, work) = bridge::Operation::prepare(op, writes, limit, CancelToken::new(), work, complete);
+        let not_started = Mutex::new(Some((runtime.clone(), work)));
+        Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), goes_on: false }
+    }
+
+    /// Makes the operation continue when it is dropped.
+    pub(crate) fn going_on(mut self) -> Self {
+        self.goes_on = true;
+        self
+    }
+
+    /// Prepares to wait for the answer on this thread, which then also starts the work. The result holds no Python
+    /// objects.
+    ///
+    /// # Errors
+    /// WrongContext in a forked child.
+    pub(crate) fn waiting(&self, op: &'static str) -> Result<Waiting> {
+        let shared = self.shared.get(op)?;
+        Ok(Waiting { pending: shared.pending.clone(), not_started: shared.take_not_started() })
+    }
+
+    /// Sends the answer to one of `waiters`, now or when it arrives. Returns the work if it has not started; the caller
+    /// must start it.
+    ///
+    /// # Errors
+    /// WrongContext in a forked child.
+    pub(crate) fn send(
+        &self,
+        op: &'static str,
+        waiters: Arc<dyn Waiters>,
+        waiter: u64,
+    ) -> Result<Option<(Runtime, Work)>> {
+        let shared = self.shared.get(op)?;
+        shared.pending.send(waiters, waiter);
+        Ok(shared.take_not_started())
+    }
+}
+
+impl Drop for Operation {
+    fn drop(&mut self) {
+        match self.shared.get("operation.drop") {
+            Ok(shared) if self.goes_on => {
+                if let Some((runtime, work)) = shared.take_not_started() {
+                    runtime.spawn(work);
+                }
+            }
+            _ => self.cancel(),
+        }
+    }
+}
+
+/// Waits for an answer on the thread that needs it.
+pub(crate) struct Waiting {
+    pending: Arc<PendingAnswer>,
+    not_started: Option<(Runtime, Work)>,
+}
+
+impl Waiting {
+    /// The answer, or None if it does not arrive within `timeout`.
+    pub(crate) fn wait(&mut self, timeout: Duration) -> Option<Answer> {
+        match self.not_started.take() {
+            Some((runtime, work)) => runtime.wait_for(work, timeout, |timeout| self.pending.wait(timeout)),
+            None => self.pending.wait(timeout),
+        }
+    }
+
+    /// The place where the answer arrives.
+    pub(crate) fn pending(&self) -> Arc<PendingAnswer> {
+        self.pending.clone()
+    }
+}
+
+fn with_key(error: Error, key: &[u8]) -> Error {
+    if key.is_empty() { error } else { bridge::or_key(error, key) }
+}

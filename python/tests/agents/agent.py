@@ -1,0 +1,144 @@
+"""The blocking Python agent: a program that uses the package like an application, and reports what happens.
+
+``agent.py PREFIX ENDPOINT...`` speaks the protocol of ``tests/src/bin/agent/main.rs``: commands on stdin, events on
+stdout, one JSON object per line. ``agent_async.py`` is the same program for asyncio. Both share the commands in this
+file, because the methods have the same names. A command yields its calls, and each program waits for them in its own
+way.
+"""
+
+import contextlib
+import json
+import logging
+import os
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from config_commands import Configuration
+from election_commands import Elections
+from gocore_etcd import Client, ClosedError, EtcdError, Leading, LostError, Op
+from output import failed, now, say
+from service_commands import Services
+
+# The log lines appear between the events, as with the Rust agent. They are shown when a test fails.
+logging.basicConfig(stream=sys.stdout)
+
+
+class Agent(Elections, Services, Configuration):
+    """The commands. Each yields the return value of a call, and receives the result once it was awaited."""
+
+    def __init__(self, client, follow, begin):
+        super().__init__(client, follow, begin)
+        self.held = None
+        self.closed = False
+
+    def obey(self, line):
+        command = json.loads(line)
+        what = command.pop("do", "")
+        try:
+            yield from getattr(self, f"do_{what}", self._unknown)(**command) or ()
+        except EtcdError as error:
+            failed(what, error)
+        self.closed = what == "close"
+
+    def do_lock(self, key="", ttl_ms=0, shared=0):
+        say("waiting", key=key)
+        self._acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
+
+    def do_is_held(self):
+        say("held", held=self.held is not None and self.held.is_held(), at_ns=now())
+
+    def do_put(self, key="", value=""):
+        # Not `lock.put`, which would notice the loss itself. Here etcd must decide.
+        result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self.held)
+        say("written", revision=result.revision)
+
+    def do_unlock(self):
+        held, self.held = self.held, None
+        if held is not None:
+            yield held.unlock()
+        say("unlocked", at_ns=now())
+
+    def do_count(self, key="", ttl_ms=0, counter="", turns=0):
+        # Reads, adds one and writes, all without a guard. So the sum is only right if the lock excludes others.
+        for _ in range(turns):
+            lock = yield self.client.lock(key, ttl_ms / 1000)
+            found = yield self.client.kv.get(counter)
+            yield self.client.kv.put(counter, b"%d" % (int(found.value if found else 0) + 1))
+            # The value was written. If the lock was lost, only the next turn can be wrong, which the sum would show.
+            with contextlib.suppress(LostError):
+                yield lock.unlock()
+        say("counted", turns=turns)
+
+    def do_close(self):
+        yield self.client.close()
+        say("closed")
+
+    @staticmethod
+    def _unknown(**command):
+        say("failed", do=str(command), kind="Unknown", message="no such command")
+
+    def _acquired(self, lock):
+        say("acquired", key=lock.key, token=lock.token, at_ns=now())
+        lock.on_lost(lambda: say("lost", at_ns=now()))
+        self.held = lock
+
+
+def blocking(steps):
+    """Run the steps of a command. The yielded value already is the result, because the call has blocked."""
+    result = None
+    with contextlib.suppress(StopIteration):
+        while True:
+            result = steps.send(result)
+
+
+def follow(candidacy, believe):
+    """Run ``believe`` whenever the candidacy leads, on a thread."""
+
+    def stand():
+        while True:
+            try:
+                state = candidacy.next()
+            except ClosedError:
+                return
+            except EtcdError as error:
+                failed("stand", error)
+                continue
+            leadership = candidacy.leadership
+            if isinstance(state, Leading) and leadership is not None:
+                for _ in believe(leadership):
+                    time.sleep(0.001)
+
+    thread = threading.Thread(target=stand, daemon=True)
+    thread.start()
+    return thread
+
+
+pool = ThreadPoolExecutor()
+
+
+def caching():
+    """Return the arguments of a client that may start without etcd, if the agent was asked to be one."""
+    cache = os.environ.get("GOCORE_ETCD_AGENT_CACHE")
+    return {"lazy": True, "cache_dir": cache} if cache else {}
+
+
+def main():
+    prefix, *endpoints = sys.argv[1:]
+    try:
+        agent = Agent(Client(endpoints, prefix=prefix, dial_timeout=15, **caching()), follow, pool.submit)
+    except EtcdError as error:
+        failed("connect", error)
+        return
+    say("connected")
+    while not agent.closed and (line := sys.stdin.readline()):
+        blocking(agent.obey(line))
+    if agent.closed:
+        # These threads still report events, and try writes that must fail.
+        for thread in agent.standing:
+            thread.join()
+
+
+if __name__ == "__main__":
+    main()

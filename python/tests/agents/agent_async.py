@@ -1,0 +1,73 @@
+"""The asyncio Python agent: the commands of ``agent.py``, with their calls awaited.
+
+``agent_async.py PREFIX ENDPOINT...``
+"""
+
+import asyncio
+import contextlib
+import sys
+
+from agent import Agent, caching
+from gocore_etcd import ClosedError, EtcdError, Leading
+from gocore_etcd.aio import Client, config
+from output import failed, say
+
+
+async def awaiting(steps):
+    """Run the steps of a command: await each yielded call, and send back its result."""
+    with contextlib.suppress(StopIteration):
+        call = next(steps)
+        while True:
+            try:
+                result = await call
+            except EtcdError as error:
+                call = steps.throw(error)
+            else:
+                call = steps.send(result)
+
+
+def follow(candidacy, believe):
+    """Run ``believe`` whenever the candidacy leads, in a task."""
+
+    async def stand():
+        while True:
+            try:
+                state = await candidacy.next()
+            except ClosedError:
+                return
+            except EtcdError as error:
+                failed("stand", error)
+                continue
+            leadership = candidacy.leadership
+            if isinstance(state, Leading) and leadership is not None:
+                for _ in believe(leadership):
+                    await asyncio.sleep(0.001)
+
+    return asyncio.create_task(stand())
+
+
+def begin(call):
+    """Run a call in the background. Its failure is ignored, because etcd may refuse it."""
+
+    async def go():
+        with contextlib.suppress(EtcdError):
+            await call()
+
+    return asyncio.create_task(go())
+
+
+async def main():
+    prefix, *endpoints = sys.argv[1:]
+    try:
+        agent = Agent(await Client(endpoints, prefix=prefix, dial_timeout=15, **caching()), follow, begin)
+    except EtcdError as error:
+        failed("connect", error)
+        return
+    agent.managers = config
+    say("connected")
+    while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
+        await awaiting(agent.obey(line))
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

@@ -1,0 +1,42 @@
+"""The commands of the Python agents for configurations."""
+
+from dataclasses import dataclass
+
+from gocore_etcd import config
+from output import now, say
+
+
+@dataclass
+class Settings:
+    """The settings that the agents use."""
+
+    greeting: str = "hello"
+    port: int = 80
+
+    def __str__(self):
+        return f"greeting {self.greeting}, port {self.port}"
+
+
+def validate(settings):
+    if not 0 < settings.port < 65536:
+        raise ValueError("port: is none")
+
+
+class Configuration:
+    """The commands. They yield their calls, as in ``agent.py``."""
+
+    settings = None
+    managers = config
+
+    def do_configure(self, name="", path=""):
+        overlay = self.client.config_source(name)
+        settings = self.managers.Manager(name, defaults=Settings(), path=path, overlays=[overlay], validate=validate)
+        settings.on_change(lambda old, new: say("changed", old=str(old), new=str(new), at_ns=now()))
+        settings.on_error(lambda error: say("refused", message=str(error), at_ns=now()))
+        yield settings.start_watch()
+        say("configured", **{"is": str(settings.get())}, at_ns=now())
+        self.settings = settings
+
+    def do_save_config(self, name="", **values):
+        revision = yield self.client.config_source(name).save(values)
+        say("saved", revision=revision, at_ns=now())

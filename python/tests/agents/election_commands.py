@@ -1,0 +1,89 @@
+"""The commands of the Python agents for elections, and what a candidacy does while it leads."""
+
+from gocore_etcd import Op
+from output import now, say
+
+
+class Elections:
+    """The commands. ``follow`` and ``begin`` run something in the background, each agent in its own way."""
+
+    def __init__(self, client, follow, begin):
+        self.client = client
+        self._follow = follow
+        self._begin = begin
+        self._leadership = None
+        self.standing = []
+
+    def do_campaign(self, key="", identity="", ttl_ms=0):
+        say("campaigning", key=key)
+        leadership = yield self.client.campaign(key, identity, ttl_ms / 1000)
+        say("leading", key=leadership.key, identity=leadership.identity, token=leadership.token, at_ns=now())
+        leadership.on_lost(lambda: say("lost", at_ns=now()))
+        self._leadership = leadership
+
+    def do_is_leader(self):
+        say("leads", leads=self._leadership is not None and self._leadership.is_leader(), at_ns=now())
+
+    def do_lead_put(self, key="", value=""):
+        # Not `leadership.put`, which would notice the loss itself. Here etcd must decide.
+        result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self._leadership)
+        say("written", revision=result.revision)
+
+    def do_proclaim(self, identity=""):
+        if self._leadership is None:
+            _no_leadership("proclaim")
+        else:
+            yield self._leadership.proclaim(identity)
+            say("proclaimed", at_ns=now())
+
+    def do_resign(self):
+        if self._leadership is None:
+            _no_leadership("resign")
+        else:
+            yield self._leadership.resign()
+            say("resigned", at_ns=now())
+
+    def do_observe(self, key=""):
+        self.client.observe(key, _observed)
+
+    def do_stand(self, key="", identity="", ttl_ms=0, journal=""):
+        candidacy = self.client.candidacy(key, identity, ttl_ms / 1000)
+        self.standing.append(self._follow(candidacy, lambda leadership: self._believe(leadership, journal)))
+
+    def _believe(self, leadership, journal):
+        """Report the period in which this candidate believes that it leads. A generator that pauses 1 ms at each step.
+
+        The clock is read before each check of the belief. So if the process is suspended in between, the reported time
+        is earlier than the belief, and never later. After it has stopped believing, it continues to write for a while,
+        because etcd must refuse these writes.
+        """
+        token, identity, begun = leadership.token, leadership.identity, now()
+        if not leadership.is_leader():
+            return
+        say("leading", identity=identity, token=token, at_ns=begun)
+        writing = proclaiming = None
+        until, turn, late = begun, 0, 0
+        while late < 100:
+            moment = now()
+            if late == 0 and leadership.is_leader():
+                until = moment
+            else:
+                late += 1
+            if turn % 20 == 0 or late == 1:
+                say("believes", token=token, from_ns=begun, until_ns=until)
+                if writing is None or writing.done():
+                    put = Op.put(journal, b"%d" % token)
+                    writing = self._begin(lambda put=put: self.client.kv.txn(then=[put], guard=leadership))
+            if turn % 200 == 199 and (proclaiming is None or proclaiming.done()):
+                proclaiming = self._begin(lambda name=f"{identity}#{turn}": leadership.proclaim(name))
+            turn += 1
+            yield
+
+
+def _observed(leader):
+    fields = ("identity", "token", "revision")
+    say("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=now())
+
+
+def _no_leadership(what):
+    say("failed", do=what, kind="Unknown", message="no leadership")

@@ -1,0 +1,181 @@
+"""Configuration sources that the program implements, and change handlers that raise."""
+
+import asyncio
+import gc
+import queue
+import sys
+import threading
+import weakref
+
+import pytest
+
+from gocore_etcd import FileSource, MalformedError, ReadOnlyError, UnavailableError, UnsupportedError, aio, config
+from gocore_etcd.aio import config as aio_config
+
+
+class Store(config.CustomSource):
+    def __init__(self, content):
+        self.content = content
+
+    def load(self):
+        if isinstance(self.content, Exception):
+            raise self.content
+        return self.content
+
+
+class WritableStore(Store):
+    def save(self, document):
+        self.content = document.nested()
+
+
+def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(place):
+    assert config.Manager("app", {"a": 0, "b": 0}, path=place.path, overlays=[Store({"a": 1})]).read() == {
+        "a": 1,
+        "b": 0,
+    }
+    settings = config.Manager("app", {"a": 0}, source=Store({"a": 2}))
+    assert settings.read() == {"a": 2}
+    with pytest.raises(ReadOnlyError, match="Store"):
+        settings.write({"a": 3})
+    with pytest.raises(UnsupportedError):
+        settings.start_watch()
+
+
+def test_a_source_with_save_gets_the_defaults_and_the_changes():
+    store = WritableStore(None)
+    settings = config.Manager("app", {"a": 0, "b": 0}, source=store)
+    settings.update(lambda newest: newest.update(b=1))
+    assert store.content == {"a": 0, "b": 1}
+
+
+@pytest.mark.parametrize(
+    ("content", "error"),
+    [(OSError("sealed"), UnavailableError), (KeyError("sealed"), MalformedError), (["sealed"], MalformedError)],
+)
+def test_what_goes_wrong_in_a_source_is_an_error_with_its_name(content, error):
+    with pytest.raises(error, match="key=Store"):
+        config.Manager("app", {"a": 0}, source=Store(content)).read()
+
+
+def test_an_overlay_that_hangs_is_left_out_after_its_timeout(place):
+    released = threading.Event()
+
+    class Hanging(config.CustomSource):
+        request_timeout = 0.1
+
+        def load(self):
+            released.wait(60)
+
+    settings = config.Manager("app", {"a": 0}, path=place.path, overlays=[Hanging()])
+    assert settings.read() == {"a": 0}
+    assert "Hanging" in str(settings.last_error)
+    released.set()
+
+
+@pytest.mark.parametrize("interval", [0.01, 3600])
+def test_a_watch_follows_a_source_through_an_outage(interval, until):
+    store, events = Store({"a": 1}), queue.SimpleQueue()
+    store.poll_interval = interval
+    settings = config.Manager("app", {"a": 1}, source=store)
+    settings.on_change(lambda _, new: events.put(new))
+    settings.on_error(events.put)
+    settings.start_watch()
+    for content in [OSError("sealed"), {"a": 2}]:
+        store.content = content
+        if interval > 1:
+            store.notify()
+        event = events.get(timeout=30)
+        assert event == content or "sealed" in str(event)
+    assert settings.last_error is None
+    settings.reset()
+    alive = weakref.ref(store)
+    del settings, store
+    until(lambda: gc.collect() is not None and alive() is None)
+
+
+def test_an_overridden_load_of_a_file_source_is_used_also_by_the_watch(place):
+    class Decrypted(FileSource):
+        def load(self, **options):
+            return {"word": super().load(**options)["word"][::-1]}
+
+    place.write("word: cba")
+    settings, changes = config.Manager("app", {"word": "abc"}, source=Decrypted(place.path, "app")), queue.SimpleQueue()
+    settings.on_change(lambda _, new: changes.put(new))
+    settings.start_watch()
+    place.write("word: fed")
+    assert changes.get(timeout=30) == {"word": "def"}
+    settings.stop_watch()
+
+
+def test_an_async_load_runs_in_the_loop_of_the_manager(place):
+    class InLoop(aio.FileSource):
+        async def load(self, **options):
+            return {"loop": id(asyncio.get_running_loop()), **(await super().load(**options)).nested()}
+
+    async def story():
+        settings = aio_config.Manager("app", {}, source=InLoop(place.path, "app"))
+        assert await settings.read() == {"loop": id(asyncio.get_running_loop()), "a": 1}
+
+    place.write("a: 1")
+    asyncio.run(story())
+
+
+def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(place):
+    def handler(_, new):
+        if new["a"] == 1:
+            raise RuntimeError("cannot bind")
+
+    settings, errors = config.Manager("app", {"a": 0}, path=place.path), queue.SimpleQueue()
+    settings.on_change(handler)
+    settings.on_error(errors.put)
+    settings.write({"a": 1})
+    assert "RuntimeError: cannot bind" in str(errors.get(timeout=30))
+    assert settings.read() == {"a": 1}
+    assert "cannot bind" in str(settings.last_error)
+    settings.write({"a": 2})
+    assert settings.last_error is None
+
+
+def test_an_exception_in_an_async_change_handler_reaches_on_error(place):
+    async def handler(_old, _new):
+        await asyncio.sleep(0)
+        raise RuntimeError("cannot bind")
+
+    async def story():
+        settings, errors = aio_config.Manager("app", {"a": 0}, path=place.path), asyncio.Queue()
+        settings.on_change(handler)
+        settings.on_error(errors.put_nowait)
+        await settings.write({"a": 1})
+        assert "cannot bind" in str(await asyncio.wait_for(errors.get(), 30))
+
+    asyncio.run(story())
+
+
+def test_system_exit_in_a_change_handler_is_reported(place):
+    settings, errors = config.Manager("app", {"a": 0}, path=place.path), queue.SimpleQueue()
+    settings.on_change(lambda *_: sys.exit("cannot bind"))
+    settings.on_error(errors.put)
+    settings.write({"a": 1})
+    assert "SystemExit: cannot bind" in str(errors.get(timeout=30))
+    assert "SystemExit" in str(settings.last_error)
+
+
+def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(place):
+    class Decrypted(FileSource):
+        def load(self, **options):
+            stored = super().load(**options).nested()
+            return stored | {"word": stored["word"][::-1]}
+
+    class Encrypted(Decrypted):
+        def save(self, document):
+            super().save(document.nested() | {"word": document["word"][::-1]})
+
+    def update(source):
+        config.Manager("app", {"word": "", "a": 0}, source=source).update(lambda newest: newest.update(a=1))
+
+    place.write("word: terces")
+    with pytest.raises(ReadOnlyError, match="Decrypted overrides load but not save"):
+        update(Decrypted(place.path, "app"))
+    assert FileSource(place.path, "app").load().flat() == {"word": "terces"}
+    update(Encrypted(place.path, "app"))
+    assert FileSource(place.path, "app").load().flat() == {"word": "terces", "a": 1}

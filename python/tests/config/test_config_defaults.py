@@ -1,0 +1,211 @@
+"""What the defaults of a manager decide: the kinds of values, and what stays in this process."""
+
+import copy
+import dataclasses
+import pickle
+
+import pydantic
+import pytest
+from pydantic_settings import BaseSettings
+
+from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
+from support.app_settings import Settings
+
+
+def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, place):
+    place.write("{version: 1.10, zip: 01234, country: NO, key: !secret a}")
+    document = pickle.loads(pickle.dumps(copy.deepcopy(FileSource(place.path, "app").load())))
+    assert ["tag" in warning for warning in document.warnings] == [True]
+    source = client.config_source("app")
+    source.save(document)
+    expected = {"version": "1.10", "zip": "01234", "country": "NO", "key": "a"}
+    assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == expected
+
+
+def test_a_value_of_another_kind_than_its_default_is_logged_or_refused(manager, place, caplog, until):
+    place.write("port: 80a")
+    assert manager({"port": 80}).read() == {"port": "80a"}
+    until(lambda: "port: expected a number, found a string" in caplog.text)
+    with pytest.raises(MalformedError, match="port: expected a number"):
+        manager({"port": 80}, strict=True).read()
+    place.write("port: {a: 1}")
+    with pytest.raises(MalformedError, match="found a map"):
+        manager({"port": 80}).read()
+
+
+@pytest.mark.parametrize("defaults", [Settings(), {"server": {"port": 1}}])
+def test_an_override_without_a_field_is_named(manager, caplog, until, defaults):
+    manager(defaults, overrides={"Server.Port": 2, "server_port": 3, "unset": None}).read()
+    until(lambda: "server_port" in caplog.text)
+    assert caplog.text.count("the override") == 1
+
+
+class Database(pydantic.BaseModel):
+    host: str = "localhost"
+    password: str = ""
+
+
+class Shop(BaseSettings, env_prefix="SHOP_", env_nested_delimiter="__"):
+    port: int = 80
+    node: str = ""
+    token: str = ""
+    key: str = ""
+    database: Database = Database()
+    url: str = ""
+
+    @pydantic.field_validator("url")
+    @classmethod
+    def with_token(cls, url: str, info: pydantic.ValidationInfo) -> str:
+        return url or f"https://{info.data['token']}@shop"
+
+
+@dataclasses.dataclass
+class Plain:
+    shop: Shop
+
+
+class Outer(pydantic.BaseModel):
+    shop: Shop
+
+
+@pytest.mark.parametrize("first", ["read", "write"])
+@pytest.mark.parametrize("outer", [None, Outer, Plain, dict])
+def test_what_pydantic_settings_has_read_is_not_saved(manager, place, monkeypatch, first, outer):
+    tmp_path = place.path
+    monkeypatch.setenv("SHOP_NODE", "hush-node")
+    monkeypatch.setenv("SHOP_DATABASE__PASSWORD", "hush-password")
+    (tmp_path / "env").write_text("SHOP_TOKEN=hush-token")
+    (tmp_path / "shop_key").write_text("hush-key")
+    shop = Shop(_env_file=tmp_path / "env", _secrets_dir=tmp_path)
+    assert repr(shop).count("hush") == 5
+    settings = manager(shop if outer is None else outer(shop=shop))
+    settings.read() if first == "read" else settings.write(settings.get())
+    assert FileSource(place.path, "app").load().flat() == {"port" if outer is None else "shop.port": 80}
+    assert repr(settings.read()).count("hush") == 5
+
+
+class Account(pydantic.BaseModel):
+    name: str = "a"
+    token: str = pydantic.Field("", exclude=True)
+
+
+class Accounts(pydantic.BaseModel):
+    main: Account
+    others: list[Account]
+    port: int = 80
+
+
+def test_an_excluded_field_keeps_its_value_and_is_not_stored(manager, place):
+    defaults = Accounts(main=Account(token="hush"), others=[Account(name="b", token="hush too")])
+    settings = manager(defaults)
+    assert settings.read() == defaults
+    changed = defaults.model_copy(update={"port": 81, "main": Account(token="hush again")})
+    assert settings.update(lambda _: changed) == changed
+    assert settings.read() == changed
+    assert "hush" not in repr(FileSource(place.path, "app").load())
+    place.write("main: {Token: stored}")
+    assert settings.read().main == Account(token="stored")
+
+
+@dataclasses.dataclass
+class Around:
+    main: Account
+
+
+def test_an_excluded_field_of_a_model_in_a_dataclass_keeps_its_value(manager):
+    assert manager(Around(Account(token="hush"))).read() == Around(Account(token="hush"))
+
+
+class Inner(pydantic.BaseModel):
+    size: int = pydantic.Field(1, validation_alias="SIZE_OF")
+
+
+class Aliased(BaseSettings):
+    queue: str = pydantic.Field("jobs", validation_alias="SHOP_QUEUE")
+    region: str = pydantic.Field("eu", validation_alias=pydantic.AliasChoices("SHOP_REGION", "SHOP_ZONE"))
+    inner: Inner = Inner(SIZE_OF=2)
+
+
+def test_an_aliased_field_keeps_its_value(manager, place, monkeypatch):
+    monkeypatch.setenv("SHOP_ZONE", "us")
+    settings = manager(Aliased())
+    assert settings.read().model_dump() == {"queue": "jobs", "region": "us", "inner": {"size": 2}}
+    place.write("{queue: 1.10, region: asia, inner: {size: 3}}")
+    assert settings.read().model_dump() == {"queue": "1.10", "region": "asia", "inner": {"size": 3}}
+
+
+@dataclasses.dataclass
+class Host:
+    host: str
+
+
+@dataclasses.dataclass
+class Hosts:
+    hosts: list[Host]
+
+
+def test_items_of_a_changed_list_keep_the_values_without_a_field(manager, place):
+    place.write("hosts: [{host: a, ver: 1.10}, {host: b, ver: NO}]")
+    settings = manager(Hosts([]))
+    for names in ["ba", "nba", "nbc"]:
+        settings.update(lambda _, names=names: Hosts([Host(name) for name in names]))
+    expected = [{"host": "n"}, {"host": "b", "ver": "NO"}, {"host": "c", "ver": "1.10"}]
+    assert manager({"hosts": [{"ver": ""}]}).read() == {"hosts": expected}
+
+
+class Listed(BaseSettings, env_prefix="APP_"):
+    hosts: list[str] = pydantic.Field(default_factory=list)
+
+
+@pytest.mark.parametrize("environment", [False, True])
+def test_items_from_the_environment_are_not_stored_with_a_changed_list(manager, monkeypatch, environment):
+    monkeypatch.setenv("APP_HOSTS", '["hush"]')
+    settings = manager(Listed(), environment=environment)
+    with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
+        settings.update(lambda newest: newest.hosts.append("x"))
+    settings.update(lambda _: Listed(hosts=["x"]))
+
+
+@dataclasses.dataclass
+class Weight:
+    host: str
+    weight: int
+
+
+@dataclasses.dataclass
+class Weighted:
+    items: list[Weight]
+
+
+def test_unknown_fields_follow_their_items_when_all_items_change(manager, place):
+    place.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
+    settings = manager(Weighted([]))
+    settings.update(lambda _: Weighted([Weight(host, 2) for host in "bcz"]))
+    assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", None]
+
+
+def test_a_changed_item_from_the_environment_is_not_stored(manager, monkeypatch):
+    monkeypatch.setenv("APP_ITEMS", '[{"host": "hush", "weight": 1}]')
+    settings = manager(Weighted([]), environment=True)
+    with pytest.raises(InvalidArgumentError, match='the list "items"'):
+        settings.update(lambda _: Weighted([Weight("hush", 2)]))
+
+
+@pytest.mark.parametrize("origin", ["environment", ".env", "secrets_dir"])
+def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defaults(
+    manager, place, monkeypatch, origin
+):
+    if origin == "environment":
+        monkeypatch.setenv("APP_HOSTS", '["hush"]')
+    elif origin == ".env":
+        (place.path / "env").write_text('APP_HOSTS=["hush"]')
+    else:
+        (place.path / "app_hosts").write_text('["hush"]')
+    settings = manager(Listed(_env_file=place.path / "env", _secrets_dir=place.path), save_defaults=False)
+    with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
+        settings.write(Listed(hosts=["hush", "x"]))
+    with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
+        settings.update(lambda newest: newest.hosts.append("x"))
+    assert not (place.path / "app.yaml").exists()
+    settings.update(lambda _: Listed(hosts=["x"]))
+    assert FileSource(place.path, "app").load().flat() == {"hosts": ["x"]}

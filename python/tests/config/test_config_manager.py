@@ -1,0 +1,233 @@
+"""The configuration manager: settings from files, etcd and the environment, as the program's own type."""
+
+import gc
+import math
+import os
+import queue
+import weakref
+
+import pytest
+
+from gocore_etcd import (
+    Client,
+    Document,
+    EtcdError,
+    FileSource,
+    InvalidArgumentError,
+    config,
+)
+from gocore_etcd._internal.config import manager as manager_base
+from gocore_etcd._internal.config import steps as manager_steps
+from support.app_settings import Level, Server, Settings, events_of
+from support.async_adapter import each_api
+from support.helpers import steps
+
+
+@each_api
+def test_the_defaults_apply_until_the_first_read_which_saves_them(manager, place):
+    settings = manager()
+    assert settings.get() == Settings()
+    assert not place.file.exists()
+    assert settings.read() == settings.get() == Settings()
+    assert FileSource(place.path, "app").load() == Document(Settings())
+    assert settings.last_error is None
+    assert "app" in repr(settings)
+
+
+def test_higher_layers_win(manager, place, client, monkeypatch):
+    place.write("server: {port: 1, hosts: [file]}\nratio: 0.1\nlevel: info\nmax_size: 1\n")
+    low, high = client.config_source("low"), client.config_source("high")
+    low.save({"ratio": 0.2, "server": {"port": 2}})
+    high.save({"ratio": 0.3, "maxsize": 3})
+    monkeypatch.setenv("APP_MAX_SIZE", "4")
+    monkeypatch.setenv("APP_LEVEL", "")
+    settings = manager(overlays=[low, high], overrides={"server.port": 5}, environment=True)
+    assert settings.read() == Settings(Server(5, ["file"]), Level.INFO, 4, 0.3)
+
+
+def test_text_from_the_environment_has_the_type_of_the_field_or_of_the_default(manager, monkeypatch):
+    monkeypatch.setenv("APP_SERVER_PORT", "9090")
+    monkeypatch.setenv("APP_SERVER_HOSTS", "[a, '1']")
+    monkeypatch.setenv("APP_MAX_SIZE", "7")
+    assert manager(environment=True).read() == Settings(Server(9090, ["a", "1"]), max_size=7)
+    read = manager({"server": {"port": 8080, "hosts": []}, "max_size": 1.0}, environment=True).read()
+    assert read["server"] == {"port": 9090, "hosts": ["a", "1"]}
+    assert type(read["max_size"]) is float
+    monkeypatch.setenv("APP_SERVER_PORT", "hush")
+    with pytest.raises(InvalidArgumentError, match=r"APP_SERVER_PORT") as caught:
+        manager(environment=True).read()
+    assert "hush" not in str(caught.value)
+
+
+@each_api
+def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manager, place, caplog, until):
+    settings = manager()
+
+    def raises(old, new):
+        raise RuntimeError("this is logged")
+
+    settings.on_change(raises)
+    change = events_of(settings.on_change)
+    settings.read()
+    settings.start_watch()
+    place.write("server: {port: 1}")
+    old, new = change()
+    assert (old.server.port, new.server.port) == (8080, 1)
+    place.write("server: {port: 1} # the same\n")
+    place.write("server: {port: 2}")
+    old, new = change()
+    assert (old.server.port, new.server.port) == (1, 2)
+    until(lambda: "this is logged" in caplog.text)
+
+
+@each_api
+def test_the_base_may_be_in_etcd_and_programs_share_it(client, other, manager):
+    ours = manager(source=client.config_source("app"))
+    theirs = manager(source=other.config_source("app"))
+    ours.start_watch()
+    assert theirs.read() == Settings()
+    change = events_of(ours.on_change)
+    theirs.write(Settings(Server(9090)))
+    assert change()[1].server.port == 9090
+    assert ours.get() == theirs.get()
+
+
+@each_api
+def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, manager, until):
+    with api.Client(etcd.endpoint) as client:
+        client.config_source("app").save({"ratio": 0.5})
+    etcd.stop()
+    with api.Client(etcd.endpoint, lazy=True) as client:
+        settings = manager(source=client.config_source("app", timeout=0.3))
+        change = events_of(settings.on_change)
+        with pytest.raises(EtcdError) as caught:
+            settings.start_watch()
+        assert caught.value.retryable
+        assert settings.last_error.retryable
+        assert settings.get() == Settings()
+        etcd.restart()
+        assert change()[1].ratio == 0.5
+        assert settings.last_error is None
+        until(lambda: settings.age() == 0)
+
+
+def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, place):
+    settings, heard = manager(), queue.SimpleQueue()
+    settings.on_change(lambda *_: heard.put("change"))
+    settings.on_error(heard.put)
+    place.write("ratio: 0.5")
+    settings.start_watch()
+    assert heard.get(timeout=60) == "change"
+    settings.reset()
+    assert settings.get() == Settings()
+    place.write("ratio: 0.6")
+    assert settings.read().ratio == 0.6
+    change = events_of(settings.on_change)
+    settings.write(Settings(ratio=0.7))
+    assert change()[1].ratio == 0.7
+    assert heard.empty()
+
+
+def test_a_manager_without_references_is_deleted_unless_it_watches(place, until):
+    class Handler:
+        def __call__(self, old, new):
+            heard.put(new.ratio)
+
+    heard = queue.SimpleQueue()
+    for watches in (False, True):
+        settings, handler = config.Manager("app", Settings(), path=place.path), Handler()
+        settings.on_change(handler)
+        if watches:
+            settings.start_watch()
+        stop, gone = weakref.WeakMethod(settings.stop_watch), weakref.ref(handler)
+        del settings, handler
+        gc.collect()
+        if watches:
+            place.write("ratio: 0.5")
+            assert heard.get(timeout=60) == 0.5
+            stop()()
+        until(lambda gone=gone: gc.collect() is not None and gone() is None)
+
+
+def test_a_dict_keeps_values_without_a_default(manager, place):
+    place.write("port: 1\nmore: {a: [1, null]}\n")
+    settings = manager({"port": 8080, "host": "localhost"})
+    assert settings.read() == {"port": 1, "host": "localhost", "more": {"a": [1, None]}}
+    settings.write({"port": 2, "host": "localhost"})
+    assert settings.get() == {"port": 2, "host": "localhost"}
+    with pytest.raises(InvalidArgumentError, match="host"):
+        settings.write({"port": 2})
+
+
+def test_changed_compares_settings_as_they_would_be_stored():
+    changed = config.changed
+    assert changed(Server(1), Server(2))
+    assert changed(1, 1.0)
+    assert not changed(Server(1, ["a"]), Server(1, ["a"]))
+    assert not changed(math.nan, math.nan)
+
+
+def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_managers(script, place):
+    place.write("port: 1")
+    code, out, err = script.run(
+        f"""
+        import os, warnings
+        from gocore_etcd import FileSource, WrongContextError, config
+        warnings.simplefilter("ignore")
+        new = lambda: config.Manager("app", {{"port": 8080}}, path={os.fspath(place.path)!r})
+        settings, source = new(), FileSource({os.fspath(place.path)!r}, "app")
+        settings.start_watch()
+        if os.fork() == 0:
+            for call in (settings.read, settings.start_watch, settings.reset, lambda: settings.write({{"port": 2}}),
+                         lambda: settings.on_change(print), lambda: settings.on_error(print),
+                         lambda: settings.last_error, source.load, source.watch, lambda: source.save({{"port": 2}})):
+                try:
+                    call()
+                except WrongContextError:
+                    print("refused", flush=True)
+            own = new()
+            own.start_watch()
+            print(settings.get(), own.get(), repr(source), flush=True)
+            os._exit(0)
+        print(os.waitstatus_to_exitcode(os.wait()[1]), settings.read(), source.load()["port"])
+        """
+    )
+    assert (code, err) == (0, "")
+    assert out.splitlines()[:10] == ["refused"] * 10
+    assert out.splitlines()[10].startswith("{'port': 1} {'port': 1} <gocore_etcd.FileSource ")
+    assert out.splitlines()[11:] == ["0 {'port': 1} 1"]
+
+
+def test_a_manager_is_usable_after_ctrl_c_at_any_moment(manager, place, interrupted):
+    ours = {each.__file__ for each in (config, manager_base, manager_steps)}
+    settings = manager()
+    for step in steps():
+        place.write(f"ratio: {step + 2}")
+        _, interrupt = interrupted(settings.start_watch, step, lambda code: code.co_filename in ours)
+        if interrupt is None:
+            break
+        assert settings.read().ratio == step + 2
+    assert step > 100, "it was interrupted in the middle"
+    change = events_of(settings.on_change)
+    place.write("ratio: 1")
+    # The handler may still get the previous change first.
+    while change()[1].ratio != 1:
+        pass
+
+
+def test_a_restarted_program_may_start_with_the_last_accepted_settings(endpoint, prefix, tmp_path):
+    def read(**options):
+        with Client(endpoint, prefix=prefix, cache_dir=tmp_path) as client:
+            source = client.config_source("app")
+            settings = config.Manager("app", {"port": 80}, source=source, validate=lambda it: it["port"] > 0, **options)
+            return settings.read(), settings.last_error
+
+    with Client(endpoint, prefix=prefix) as operator:
+        operator.config_source("app").save({"port": 81})
+        assert read() == ({"port": 81}, None)
+        operator.config_source("app").save({"port": 0})
+    with pytest.raises(EtcdError, match="refused"):
+        read()
+    settings, error = read(start_with_last_accepted=True)
+    assert settings == {"port": 81}
+    assert "the last accepted one applies" in str(error)

@@ -1,0 +1,100 @@
+"""Settings that the configuration manager refuses: those in force stay."""
+
+import asyncio
+import dataclasses
+
+import pytest
+
+from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
+from support.app_settings import Server, Settings, events_of, not_zero
+from support.async_adapter import each_api
+
+
+@each_api
+def test_refused_settings_change_nothing(manager, place, until):
+    settings = manager(validate=not_zero)
+    place.write("ratio: 0.5")
+    problem = events_of(settings.on_error)
+    settings.start_watch()
+    place.write("server: {port: 0}\nratio: 0.6\n")
+    (error,) = problem()
+    assert isinstance(error, MalformedError)
+    assert "server.port: must not be 0" in str(error)
+    assert str(settings.last_error) == str(error)
+    assert settings.get() == Settings(ratio=0.5)
+    with pytest.raises(MalformedError, match="must not be 0") as caught:
+        settings.read()
+    assert isinstance(caught.value.__cause__, ValueError)
+    place.write("ratio: 0.7")
+    until(lambda: settings.get().ratio == 0.7)
+    until(lambda: settings.last_error is None)
+
+
+@each_api
+def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, place):
+    settings = manager(validate=not_zero)
+    settings.read()
+    before = place.file.read_text()
+    changed = settings.get()
+    changed.server.port = 0
+    with pytest.raises(InvalidArgumentError, match=r"config\.write.*must not be 0"):
+        settings.write(changed)
+    assert settings.get().server.port == 8080
+    assert place.file.read_text() == before
+    change = events_of(settings.on_change)
+    changed.server.port = 1
+    settings.write(changed)
+    old, new = change()
+    assert (old.server.port, new.server.port) == (8080, 1)
+
+
+def test_written_settings_are_validated_even_if_another_layer_overrides_them(manager, place):
+    settings = manager(overrides={"server": {"port": 1}}, validate=not_zero)
+    settings.read()
+    before = place.file.read_text()
+    with pytest.raises(InvalidArgumentError, match="must not be 0"):
+        settings.write(Settings(Server(0)))
+    with pytest.raises(InvalidArgumentError, match=r"server\.port: expected int, found str"):
+        settings.write(Settings(Server("many")))
+    assert place.file.read_text() == before
+
+
+def test_a_validator_may_refuse_by_returning_false(manager):
+    settings = manager(validate=lambda settings: settings.ratio > 0)
+    settings.write(Settings(ratio=0.5))
+    with pytest.raises(InvalidArgumentError, match="refused"):
+        settings.write(Settings(ratio=0.0))
+    with pytest.raises(InvalidArgumentError, match="coroutine"):
+        manager(validate=lambda _: asyncio.sleep(0)).write(Settings())
+
+
+def test_invalid_arguments_are_refused_by_name(manager, client):
+    @dataclasses.dataclass
+    class Since:
+        since: complex = 1j
+
+    @dataclasses.dataclass
+    class Numbered:
+        names: dict[int, str] = dataclasses.field(default_factory=dict)
+
+    for wrong, options, name in (
+        (Since(), {}, "since"),
+        (Numbered(), {}, "names"),
+        (dict, {}, "defaults"),
+        (3, {}, "document"),
+        (Settings(), {"overlays": [client]}, "overlays"),
+        (Settings(), {"overlays": FileSource()}, "overlays"),
+        (Settings(), {"source": "app.yaml"}, "source"),
+        (Settings(), {"validate": asyncio.sleep}, "validate"),
+        (Settings(), {"overrides": ["a"]}, "document"),
+    ):
+        with pytest.raises(TypeError, match=name):
+            manager(wrong, **options)
+    with pytest.raises(InvalidArgumentError, match="name"):
+        config.Manager("a/b", Settings())
+    with pytest.raises(InvalidArgumentError, match=r"defaults: ratio: expected float, found null"):
+        manager(Settings(ratio=None))
+    with pytest.raises(TypeError, match="must be Settings, not dict"):
+        manager().write({"ratio": 1.0})
+    with pytest.raises(TypeError, match="callable"):
+        manager().on_change(None)

@@ -1,0 +1,110 @@
+"""Candidacies: campaigning in the background."""
+
+import queue
+
+import pytest
+
+from gocore_etcd import (
+    ClosedError,
+    DeadlineExceededError,
+    Leading,
+    Lost,
+    Resigned,
+    Waiting,
+)
+from support.async_adapter import each_api
+
+TTL = 10
+
+
+def _until_leading(candidacy):
+    while not isinstance(state := candidacy.next(timeout=60), Leading):
+        pass
+    return state
+
+
+@each_api
+def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, candidates, until):
+    leader = other.campaign("k", "leader", ttl=TTL)
+    before = other.candidacy("k", "before", ttl=TTL)
+    until(lambda: len(candidates("k")) == 2)
+    candidacy = client.candidacy("k", "me", ttl=TTL)
+    assert candidacy.key == client.key("elections", "k")
+    # A late reader may only see the state after it has entered the queue.
+    state = candidacy.next(timeout=60)
+    assert state in (Waiting(None), Waiting(2))
+    if state == Waiting(None):
+        assert candidacy.next(timeout=60) == Waiting(2)
+    assert candidacy.state == Waiting(2)
+    assert not candidacy.is_leader()
+    assert candidacy.leadership is None
+    with pytest.raises(DeadlineExceededError):
+        candidacy.next(timeout=0)
+    before.resign()
+    assert candidacy.next(timeout=60) == Waiting(1)
+    leader.resign()
+    state = candidacy.next(timeout=60)
+    leadership = candidacy.leadership
+    assert state == candidacy.state == Leading(leadership.token)
+    assert leadership.token > leader.token
+    assert candidacy.is_leader()
+    assert leadership.is_leader()
+    assert leadership.put(client.key("x"), b"mine") > 0
+    assert other.leader("k").identity == "me"
+    candidacy.resign()
+    candidacy.resign()
+    assert candidacy.state == Resigned()
+    assert not candidacy.is_leader()
+    assert not leadership.is_leader()
+    assert candidacy.leadership is None
+    assert candidates("k") == []
+    assert list(candidacy) == [Resigned()]
+    assert list(candidacy) == [], "nothing comes after"
+    with pytest.raises(ClosedError):
+        candidacy.next()
+
+
+@each_api
+def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
+    heard, states = queue.SimpleQueue(), []
+
+    def until_heard(state):
+        while not states or states[-1] != state:
+            states.append(heard.get(timeout=60))
+
+    with client.candidacy("k", "me", ttl=TTL, handler=heard.put) as candidacy:
+        first = _until_leading(candidacy)
+        # A slow consumer may miss earlier states.
+        until_heard(first)
+        leadership = candidacy.leadership
+        lost = queue.SimpleQueue()
+        leadership.on_lost(lambda: lost.put(leadership.token))
+        steal(leadership)
+        assert lost.get(timeout=60) == first.token
+        second = _until_leading(candidacy)
+        assert second.token > first.token
+        assert candidacy.leadership.token == second.token
+        assert not leadership.is_leader()
+        until_heard(second)
+    until_heard(Resigned())
+    between = states[states.index(first) : states.index(second)]
+    assert between[1] == Lost(), "between two leaderships there is always one without"
+    assert states[-2] == second
+
+
+@each_api
+@pytest.mark.parametrize("with_handler", [False, True])
+def test_a_candidacy_without_references_ends(client, other, candidates, until, with_handler):
+    handler = (lambda _: None) if with_handler else None
+    with other.campaign("k", "leader", ttl=TTL):
+        candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
+        until(lambda: len(candidates("k")) == 2)
+        del candidacy
+        until(lambda: len(candidates("k")) == 1)
+    candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
+    until(candidacy.is_leader)
+    leadership = candidacy.leadership
+    del candidacy
+    assert leadership.put(client.key("x"), b"") > 0, "somebody has the leadership: it goes on"
+    del leadership
+    until(lambda: not candidates("k"))

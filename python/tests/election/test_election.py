@@ -1,0 +1,120 @@
+"""Elections: leaders and those who observe them. What leaderships share with locks is in test_held.py."""
+
+import queue
+
+import pytest
+
+from gocore_etcd import ClosedError, DeadlineExceededError, InvalidArgumentError, Leader, MalformedError
+from support.async_adapter import each_api
+
+TTL = 10
+IDENTITY = "🚀 лидер \"quoted\" 'name' \\ {braces}\r\n\t\x01\x7f\u2028\ufeff\u200b"
+
+
+@each_api
+def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other, candidates):
+    leadership = client.campaign("jobs/a", IDENTITY, ttl=TTL)
+    assert leadership.is_leader()
+    assert (leadership.key, leadership.identity) == (client.key("elections", "jobs/a"), IDENTITY)
+    leader = Leader(IDENTITY, leadership.token, leadership.token)
+    assert other.leader("jobs/a") == client.leader("jobs/a") == leadership.leader() == leader
+    assert repr(leadership) == f"<gocore_etcd.Leadership '{leadership.key}' token={leadership.token} leads>"
+    leadership.proclaim("another")
+    assert leadership.identity == client.leader("jobs/a").identity == "another"
+    for _ in range(2):
+        leadership.resign()
+        assert not leadership.is_leader()
+    assert "not leading" in repr(leadership)
+    assert candidates("jobs/a") == []
+    assert client.leader("jobs/a") is None
+
+
+@each_api
+def test_invalid_arguments_are_refused_by_name(client, candidates):
+    calls = (client.campaign, client.candidacy, lambda **run: client.run_as_leader(**run)(lambda _: None)())
+    wrong = [("key", ""), ("key", "a\0b"), ("key", "\ud800"), ("ttl", -1), ("ttl", float("nan"))]
+    wrong += [("identity", each) for each in ("", "\n\t\u2003", "a\0b", "\udfff", "x" * (2**20 + 1))]
+    with client.campaign("other", "me", ttl=TTL) as leadership:
+        for name, value in wrong:
+            refuse = {"key": [client.leader, client.observe], "identity": [leadership.proclaim]}.get(name, [])
+            for call in refuse:
+                with pytest.raises(InvalidArgumentError, match=f"{name}: "):
+                    call(value)
+            for call in calls:
+                with pytest.raises(InvalidArgumentError, match=f"{name}: "):
+                    call(**{"key": "k", "identity": "me", "ttl": TTL, name: value})
+        assert leadership.identity == "me"
+    with pytest.raises(TypeError, match="identity must be str"):
+        client.campaign("k", b"me")
+    assert candidates("k") == []
+
+
+@each_api
+def test_observers_get_each_leader_and_proclamation_and_none_between(client, other):
+    heard = queue.SimpleQueue()
+    with client.observe("k") as leaders, client.observe("k", heard.put):
+
+        def following():
+            leader = leaders.next(timeout=60)
+            assert heard.get(timeout=60) == leader
+            return leader
+
+        assert following() is None, "nobody was ever a candidate"
+        for identity in ("a", "b"):
+            with other.campaign("k", identity, ttl=TTL) as leadership:
+                assert following() == Leader(identity, leadership.token, leadership.token)
+                leadership.proclaim(identity + "2")
+                seen = following()
+                assert (seen.identity, seen.token) == (identity + "2", leadership.token), "the token is unchanged"
+                assert seen.revision > leadership.token
+            assert following() is None, "it has resigned"
+        with pytest.raises(DeadlineExceededError, match=r"election\.observe"):
+            leaders.next(timeout=0)
+    assert list(leaders) == [], "closed, it ends"
+
+
+@each_api
+def test_an_observation_of_a_leadership_outlives_the_leadership(client, other):
+    leadership = client.campaign("k", "a", ttl=TTL)
+    with leadership.observe() as leaders:
+        assert next(leaders).identity == "a"
+        leadership.resign()
+        assert leaders.next(timeout=60) is None
+        with other.campaign("k", "b", ttl=TTL):
+            assert leaders.next(timeout=60).identity == leadership.leader().identity == "b"
+
+
+@each_api
+def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, endpoint, prefix, other, caplog):
+    foreign = other.key("elections", "k", "foreign")
+    heard = queue.SimpleQueue()
+    with api.Client(endpoint, prefix=prefix) as client:
+        leaders, _ = client.observe("k"), client.observe("k", heard.put)
+        assert leaders.next(timeout=60) is heard.get(timeout=60) is None
+        other.kv.put(foreign, b"\xff\xfe")
+        with pytest.raises(MalformedError, match=r"token.*foreign"):
+            leaders.next(timeout=60)
+        with pytest.raises(MalformedError, match="foreign"):
+            client.leader("k")
+        other.kv.put(foreign, b"readable")
+        assert leaders.next(timeout=60) == heard.get(timeout=60) == client.leader("k")
+        told = [each.message for each in caplog.records if each.message.startswith("the source reported an error: ")]
+        assert len(told) == 1, "a handler's is logged, once"
+        assert "foreign" in told[0]
+        other.kv.put(foreign, b"\xff")
+        with pytest.raises(MalformedError):
+            leaders.next(timeout=60)
+    for _ in range(2):
+        with pytest.raises(ClosedError):
+            next(leaders)
+
+
+def test_an_observation_knows_whether_it_is_current(client, until):
+    leaders, heard = client.observe("k"), queue.SimpleQueue()
+    observer = client.observe("k", heard.put)
+    assert next(leaders) is heard.get(timeout=60) is None
+    until(lambda: leaders.is_current() and observer.is_current())
+    observer.cancel()
+    leaders.close()
+    assert not observer.is_current()
+    assert not leaders.is_current()

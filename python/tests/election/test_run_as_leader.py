@@ -1,0 +1,229 @@
+"""Work that only the leader does. How a loss cancels it in asyncio is in test_run_as_leader_aio.py."""
+
+import threading
+import time
+
+import pytest
+
+from gocore_etcd import AGAIN, ClosedError, DeadlineExceededError, LostError, UnavailableError
+from gocore_etcd._internal.election.run import Backoff
+from gocore_etcd._internal.shared import block_exit
+from support.async_adapter import each_api
+
+TTL = 10
+
+
+@each_api
+def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(client, other, candidates):
+    # Otherwise it would be released without resigning.
+    kept = []
+
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership, first, *, second):
+        """Say what is the work."""
+        kept.append(leadership)
+        assert leadership.is_leader()
+        assert other.leader("k").token == leadership.token
+        return first + second
+
+    assert work(1, second=2) == 3
+    assert candidates("k") == [], "it has resigned"
+    assert work.__doc__ == "Say what is the work."
+
+
+@each_api
+def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, candidates, until):
+    turns, between = [], []
+
+    def stand():
+        with other.campaign("k", "other", ttl=TTL) as leadership:
+            between.append(leadership.token)
+
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership):
+        turns.append((leadership.token, time.monotonic()))
+        if len(turns) == 1:
+            threading.Thread(target=stand).start()
+            until(lambda: len(candidates("k")) == 2)
+        return AGAIN if len(turns) < 4 else None
+
+    assert work() is None
+    (first, _), (second, begun), _, (_, last) = turns
+    assert first < between[0] < second
+    assert last - begun >= 0.9 * (0.05 + 0.1)
+
+
+def test_there_is_no_pause_after_a_long_run():
+    backoff = Backoff()
+    pauses = [backoff.after(turn) for turn in [0, 0, 1.9, 0, 0, 0, 0, 0, 2.0, 0]]
+    wanted = [0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2, 2, 0, 0.05]
+    assert pauses == [pytest.approx(pause, rel=0.1) for pause in wanted]
+
+
+@each_api
+def test_an_exception_of_the_work_is_raised_after_resigning(client, candidates):
+    @client.run_as_leader("k", "me", ttl=30)
+    def work(_leadership, error):
+        raise error
+
+    for error in (ZeroDivisionError(), LostError("something else")):
+        with pytest.raises(type(error)) as caught:
+            work(error)
+        assert caught.value is error
+        assert candidates("k") == []
+
+
+@each_api
+def test_work_may_resign_by_itself(client, candidates):
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership):
+        leadership.resign()
+        assert candidates("k") == []
+        return "done"
+
+    assert work() == "done"
+
+
+def test_work_that_ends_because_of_a_loss_runs_again(client, steal):
+    tokens, running = [], []
+    endings = [
+        lambda _: None,
+        lambda _: "of a loser",
+        lambda leadership: leadership.put(client.key("x"), b""),
+        lambda leadership: leadership.resign(),
+    ]
+
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership):
+        assert running == [], "two works at once"
+        running.append(leadership)
+        tokens.append(leadership.token)
+        try:
+            if not endings:
+                return "done"
+            steal(leadership)
+            assert leadership.wait_lost(timeout=60)
+            assert client.leader("k") is None, "it is no candidate as long as it works"
+            return endings.pop()(leadership)
+        finally:
+            running.remove(leadership)
+
+    assert work() == "done"
+    assert tokens == sorted(set(tokens))
+    assert len(tokens) == 5
+
+
+def test_another_exception_after_a_loss_is_passed_on(client, steal):
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership):
+        steal(leadership)
+        assert leadership.wait_lost(timeout=60)
+        raise ZeroDivisionError
+
+    with pytest.raises(ZeroDivisionError):
+        work()
+
+
+@each_api
+def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_is_available(api, etcd, monkeypatch):
+    monkeypatch.setattr(block_exit, "LIMIT", 0.5)
+    with api.Client(etcd.endpoint, request_timeout=1) as client:
+
+        @client.run_as_leader("k", "me", ttl=60)
+        def work(leadership):
+            if not before:
+                etcd.stop()
+            before.append(leadership)
+            return leadership.is_leader()
+
+        before = []
+        assert work()
+        with pytest.raises((UnavailableError, TimeoutError)):
+            client.campaign("k", "me", ttl=60)
+        restarting = threading.Timer(0.5, etcd.start)
+        restarting.start()
+        assert work()
+        restarting.join()
+
+
+@pytest.fixture
+def stuck(api, etcd, until, caplog):
+    """Run work that stops etcd and returns AGAIN. Return the client, its leaderships, and how the run ends."""
+    caplog.set_level("DEBUG", "gocore_etcd")
+    # The work keeps its leaderships, and the session lives longer than the test. So only resigning can release the
+    # first.
+    client, turns, results = api.Client(etcd.endpoint, request_timeout=1), [], []
+
+    @client.run_as_leader("k", "me", ttl=60)
+    def work(leadership):
+        turns.append(leadership)
+        if len(turns) == 1:
+            etcd.stop()
+            return AGAIN
+        return "done"
+
+    def run():
+        try:
+            results.append(work())
+        except ClosedError as error:
+            results.append(error)
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    # The loggers of the core's records have longer names.
+    until(lambda: any("election.resign: " in said for name, _, said in caplog.record_tuples if name == "gocore_etcd"))
+
+    def end():
+        thread.join(60)
+        return results[0]
+
+    return client, turns, end
+
+
+@each_api
+def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(etcd, stuck):
+    client, turns, end = stuck
+    etcd.start()
+    assert end() == "done", "it does not wait behind itself"
+    assert turns[0].token < turns[1].token
+    client.close()
+
+
+@each_api
+def test_closing_the_client_ends_a_run_that_cannot_resign(stuck):
+    client, _, end = stuck
+    with pytest.raises(DeadlineExceededError, match=r"client\.close"):
+        client.close(timeout=0.3)
+    assert isinstance(end(), ClosedError)
+
+
+@each_api
+def test_closing_the_client_ends_the_run(client, other, candidates, until):
+    failures = []
+
+    def run(work):
+        try:
+            work()
+        except ClosedError as error:
+            failures.append(error)
+
+    with other.campaign("k", "other", ttl=TTL):
+        threads = [
+            threading.Thread(target=run, args=[client.run_as_leader(key, "me", ttl=TTL)(work)])
+            for key, work in {"k": lambda _: None, "w": lambda leading: leading.wait_lost() and AGAIN}.items()
+        ]
+        for thread in threads:
+            thread.start()
+        until(lambda: len(candidates("k")) == 2 and len(candidates("w")) == 1)
+        client.close()
+        for thread in threads:
+            thread.join(60)
+    assert len(failures) == 2
+
+
+def test_async_work_is_refused_by_the_blocking_client(client):
+    async def work(_leadership):
+        pass
+
+    with pytest.raises(TypeError, match=r"gocore_etcd\.aio"):
+        client.run_as_leader("k", "me")(work)

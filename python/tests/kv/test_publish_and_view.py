@@ -1,0 +1,107 @@
+"""Keys in a layout of the user's own: publishing, viewing, creating and awaiting them."""
+
+import queue
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from gocore_etcd import (
+    AlreadyExistsError,
+    ClosedError,
+    ConflictError,
+    DeadlineExceededError,
+    InvalidArgumentError,
+    Range,
+    RegistrationState,
+)
+from support.async_adapter import each_api
+
+
+@each_api
+def test_a_published_key_comes_back_until_it_is_unpublished(client, other, until):
+    key, states = client.key("workers").encode() + b"/\xff\0", queue.Queue()
+    with client.kv.publish(key, "idle", ttl=60) as worker:
+        worker.on_state(lambda state: states.put(state))  # noqa: PLW0108
+        assert states.get(timeout=60) is RegistrationState.REGISTERED
+        assert (worker.key, other.kv.get(key).lease) == (key, worker.lease_id)
+        with pytest.raises(AlreadyExistsError):
+            other.kv.publish(key, "other", exclusive=True)
+        worker.update("busy")
+        other.kv.delete(key)
+        assert other.kv.wait_for(key, 60).value == b"busy"
+        worker.pause()
+        assert (worker.state, other.kv.get(key)) == (RegistrationState.PAUSED, None)
+        worker.resume()
+    assert (worker.state, other.kv.get(key)) == (RegistrationState.DEREGISTERED, None)
+    with pytest.raises(ClosedError, match=r"publication\.update"):
+        worker.update("late")
+
+    older = client.kv.publish(key, "older")
+    other.kv.publish(key, "newer")
+    until(lambda: older.state is RegistrationState.CONFLICT)
+    with pytest.raises(ConflictError), older:
+        pytest.fail("the key is the other's")
+    assert other.kv.get(key).value == b"newer", "the client keeps a publication alive"
+
+
+@each_api
+def test_a_view_follows_its_range(client, other):
+    one, two, revisions = client.key("workers", "1"), client.key("workers", "2"), queue.Queue()
+    first = other.kv.put(one, "idle")
+    with client.kv.view(client.below("workers")) as view:
+        view.wait_synced(1, timeout=60)
+        assert (view.get(one).value, view.get(two)) == (b"idle", None)
+        view.on_change(lambda revision: revisions.put(revision))  # noqa: PLW0108
+        assert revisions.get(timeout=60) >= first
+        second = other.kv.put(two, "busy")
+        assert revisions.get(timeout=60) == second == view.revision == view.list().revision
+        assert ([kv.value for kv in view.list().kvs], view.age()) == ([b"idle", b"busy"], 0)
+        with pytest.raises(DeadlineExceededError):
+            view.wait_synced(3, timeout=0.01)
+    with pytest.raises(ClosedError):
+        view.get(one)
+
+
+def test_a_view_has_a_length_and_members(client):
+    key = client.key("one")
+    client.kv.put(key, "")
+    with client.kv.view(key) as view:
+        view.wait_synced(timeout=60)
+        assert (len(view), key in view, "/other" in view) == (1, True, False)
+
+
+@each_api
+def test_a_key_is_created_once_and_can_be_awaited(client, other):
+    key = client.key("ready")
+    for timeout in (0, 0.01):
+        with pytest.raises(DeadlineExceededError, match=r"kv\.wait_for.*ready"):
+            client.kv.wait_for(key, timeout)
+    with ThreadPoolExecutor() as thread:
+        waiting = thread.submit(other.kv.wait_for, key, 60)
+        revision = client.kv.put_if_absent(key, "first")
+        assert waiting.result().mod_revision == revision
+    assert client.kv.put_if_absent(key, "second") is None
+    assert client.kv.wait_for(key, 0).value == b"first"
+
+
+@each_api
+def test_a_lock_and_a_leadership_say_how_long_they_remain(client):
+    for held in (client.lock("a", ttl=60), client.campaign("a", "me", ttl=60)):
+        with held:
+            assert 0 < held.remaining() < 60
+        assert held.remaining() == 0
+
+
+def test_bad_arguments_are_refused_by_name(client):
+    for named, call in [
+        ("key", lambda: client.kv.publish("", "")),
+        ("value", lambda: client.kv.publish("/a", bytes(2**20 + 1))),
+        ("ttl", lambda: client.kv.publish("/a", "", -1)),
+        ("range", lambda: client.kv.view(Range.prefix("/a", limit=1))),
+        ("min_keys", lambda: client.kv.view("/a").wait_synced(-1)),
+        ("key", lambda: client.kv.put_if_absent("", "")),
+        ("key", lambda: client.kv.wait_for("")),
+        ("timeout", lambda: client.kv.wait_for("/a", -1)),
+    ]:
+        with pytest.raises(InvalidArgumentError, match=f"{named}: "):
+            call()

@@ -1,0 +1,56 @@
+"""Jobs that start once in a period."""
+
+import os
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from gocore_etcd import InvalidArgumentError, LostError
+from support.async_adapter import each_api
+
+NOON = datetime(2024, 5, 1, 12, 0, 0, 123000, tzinfo=UTC)
+
+
+@each_api
+def test_a_period_starts_once_and_its_block_records_the_result(client, other):
+    with client.once("report", due=NOON) as run:
+        assert (run.due, run.attempt, run.is_held()) == (NOON, 1, True)
+        run.put(client.key("report"), b"guarded")
+        assert other.once("report", due=NOON + timedelta(hours=1)) is None
+        assert [(job.state, job.duration) for job in other.jobs()] == [("running", None)]
+    assert other.once("report", due=NOON.timestamp(), retry=True) is None
+    (job,) = client.jobs()
+    assert (job.name, job.due, job.state, job.pid, job.token) == ("report", NOON, "succeeded", os.getpid(), run.token)
+
+    years = timedelta(days=20_000)
+    with pytest.raises(KeyError), client.once("report", every=years) as run:
+        raise KeyError("a secret")
+    assert [(job.state, job.reason) for job in client.jobs()] == [("failed", "KeyError")]
+    assert client.once("report", years) is None
+    with client.once("report", years, retry=True) as again:
+        assert (again.due, again.attempt) == (run.due, 2)
+        again.fail("no disk")
+    assert [job.reason for job in client.jobs()] == ["no disk"]
+
+
+@each_api
+def test_a_run_that_has_lost_its_lock_is_interrupted(client):
+    run = client.once("report", every=3600)
+    client.kv.delete(client.below("locks"))
+    with pytest.raises(LostError):
+        run.finish()
+    assert [job.state for job in client.jobs()] == ["interrupted"]
+
+
+@each_api
+def test_invalid_arguments_are_refused_by_name(client):
+    for arguments, name in [
+        ({}, "every"),
+        ({"every": 1, "due": NOON}, "every"),
+        ({"every": 0}, "every"),
+        ({"due": NOON.replace(tzinfo=None)}, "due"),
+        ({"due": float("nan")}, "due"),
+        ({"every": 1, "ttl": -1}, "ttl"),
+    ]:
+        with pytest.raises(InvalidArgumentError, match=f"{name}: "):
+            client.once("report", **arguments)

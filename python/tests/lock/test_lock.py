@@ -1,0 +1,46 @@
+"""Locks. What they share with leaderships is in test_held.py."""
+
+import os
+
+import pytest
+
+from gocore_etcd import DeadlineExceededError, InvalidArgumentError
+from support.async_adapter import each_api
+
+
+@each_api
+def test_a_lock_has_one_owner_until_it_is_unlocked(client, other):
+    lock = client.lock("jobs/a", ttl=10)
+    assert lock.is_held()
+    assert lock.key == client.key("locks", "jobs/a")
+    assert other.try_lock("jobs/a") is client.try_lock("jobs/a") is None
+    for _ in range(2):
+        lock.unlock()
+        assert not lock.is_held()
+    with client.try_lock("jobs/a") as second:
+        assert second.token > lock.token
+        (contender,) = client.kv.list(client.below("locks", "jobs/a")).kvs
+        assert client.leases.time_to_live(contender.lease).granted_ttl == 30
+
+
+@each_api
+def test_invalid_arguments_are_refused_by_name(client):
+    for key, ttl in [("", 10), (" ", 10), ("a\0b", 10), ("k", -1), ("k", float("nan"))]:
+        for take in (client.lock, client.try_lock):
+            with pytest.raises(InvalidArgumentError, match="ttl" if key == "k" else "key"):
+                take(key, ttl=ttl)
+    for limit, error in [(0, InvalidArgumentError), (-1, InvalidArgumentError), (2.0, TypeError), (True, TypeError)]:
+        for take in (client.lock, client.try_lock):
+            with pytest.raises(error, match="limit"):
+                take("k", limit=limit)
+
+
+@each_api
+def test_permits_and_readers_share_a_lock_and_are_listed(client, other):
+    with client.lock("k", limit=2) as first, other.try_lock("k", limit=2), client.lock("k", shared=True, timeout=0):
+        assert other.try_lock("k", limit=2) is other.try_lock("k") is None
+        listed = other.contenders("k")
+        assert [(each.kind, each.holds, each.limit) for each in listed] == [("lock", True, n) for n in (2, 2, None)]
+        assert (listed[0].token, listed[0].pid, listed[0].shared) == (first.token, os.getpid(), True)
+    with client.lock("k", limit=1), pytest.raises(DeadlineExceededError):
+        other.lock("k", shared=True, timeout=0.1)

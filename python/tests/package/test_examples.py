@@ -1,0 +1,159 @@
+"""Runs the programs in examples/python without changes. Those for gRPC have their own tests."""
+
+import queue
+import signal
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+
+from support.helpers import watchers
+
+EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
+
+
+class Example:
+    """An example that runs."""
+
+    def __init__(self, name, endpoint, folder):
+        # It fails if Python warns of anything, for example of an unclosed client.
+        command = [sys.executable, "-X", "dev", "-W", "error", EXAMPLES / f"{name}.py", endpoint]
+        pipe = subprocess.PIPE
+        self.process = subprocess.Popen(command, cwd=folder, stdout=pipe, stderr=pipe, text=True)
+        self._lines = queue.Queue()
+        self._reader = threading.Thread(target=self._read)
+        self._reader.start()
+
+    def _read(self):
+        for line in self.process.stdout:
+            self._lines.put(line.rstrip("\n").split(" with ")[0])
+        self._lines.put(None)
+
+    def line(self):
+        """Return the next line, without the text after " with ", or None at the end."""
+        return self._lines.get(timeout=60)
+
+    def rest(self):
+        """Wait until it ends well, and return the other lines."""
+        lines = list(iter(self.line, None))
+        complaints = self.process.stderr.read().splitlines()
+        assert self.process.wait(60) == 0, complaints
+        # In development mode, asyncio reports every step of more than 100 ms. That only depends on the machine. The log
+        # also reports the invalid configuration that the test writes.
+        known = ("Executing <", "gocore_etcd: the configuration in force stays ")
+        assert [line for line in complaints if not line.startswith(known)] == []
+        return lines
+
+    def terminate(self):
+        self.process.send_signal(signal.SIGTERM)
+
+    def close(self):
+        self.process.kill()
+        self._reader.join()
+        self.process.communicate()
+
+
+@pytest.fixture
+def start(endpoint, tmp_path, until):
+    """Start an example. The tests count its watches, so those of the previous one must have ended."""
+    until(lambda: watchers(endpoint) == 0)
+    started = []
+
+    def start(name):
+        started.append(Example(name, endpoint, tmp_path))
+        return started[-1]
+
+    yield start
+    for example in started:
+        example.close()
+
+
+def both(name):
+    return pytest.mark.parametrize("name", [name, f"{name}_async"])
+
+
+@both("lock")
+def test_lock(start, name):
+    told = start(name).rest()
+    assert told[:2] == ["waiting for the lock", "holding /go-core/locks/jobs/report"]
+    assert told[2].startswith("the report was written at revision ")
+    assert told[3:] == ["unlocked"]
+
+
+@both("job")
+def test_job(start, name):
+    assert start(name).rest() == ["exporting as one of 1", "finished"]
+
+
+@both("election")
+def test_election(start, name):
+    # Leader and observer are connected only by etcd. The leader resigns after a second, which may be too short for the
+    # observer on a busy machine.
+    for _ in range(5):
+        told = start(name).rest()
+        if any(line.endswith(" leads") for line in told):
+            break
+    else:
+        pytest.fail(f"the observer sees nobody: {told}")
+    done = [line for line in told if not line.startswith("process ") and line != "nobody leads"]
+    assert (done[0], done[2:]) == ("leading", ["resigned"])
+    assert done[1].startswith("the report was written at revision ")
+
+
+@both("watch")
+def test_watch(start, name, endpoint, etcd_client, until):
+    kv = etcd_client.kv
+    kv.put("/go-core/flags/old", "on")
+    example = start(name)
+    until(lambda: watchers(endpoint))
+    kv.put("/go-core/flags/new", "on")
+    kv.delete("/go-core/flags/old")
+    kv.put("/go-core/flags/end", "")
+    told = example.rest()
+    changes = ["/go-core/flags/new = on", "/go-core/flags/old is gone", "/go-core/flags/end = "]
+    assert [line for line in told if "/flags/" in line] == changes
+    assert "flags: 1" in told
+
+
+@pytest.mark.parametrize(("name", "instance"), [("discovery", "registry"), ("discovery_async", "registry_async")])
+def test_discovery_follows_an_instance_until_it_has_gone(start, name, instance, endpoint, until):
+    finder, serving = start(name), start(instance)
+    # The watches on the instance's own key, of the finder's view and of its events.
+    until(lambda: watchers(endpoint) == 3)
+    serving.terminate()
+    told = serving.rest()
+    assert (told[0], told[-1]) == ("registered as /go-core/services/billing/billing-1", "deregistered")
+    assert finder.rest() == [
+        "waiting for an instance",
+        "a request would go to 10.0.0.5:8080",
+        "Added billing-1 at 10.0.0.5:8080",
+        "Removed billing-1 at 10.0.0.5:8080",
+    ]
+
+
+@both("config")
+def test_a_configuration_follows_its_file_and_etcd(start, name, etcd_client, tmp_path):
+    def put(key, value):
+        etcd_client.kv.put(f"/go-core/config/billing/{key}", value)
+
+    def settings(host, port, end="False"):
+        return f"Settings(host='{host}', port={port}, end={end})"
+
+    example, file = start(name), tmp_path / "billing.yaml"
+    assert example.line() == "started"
+    assert "port: 8080" in file.read_text()
+    put("port", "8081")
+    assert example.line() == f"{settings('localhost', 8080)} is now {settings('localhost', 8081)}"
+    file.write_text("host: here\nport: 80\n")
+    assert example.line() == f"{settings('localhost', 8081)} is now {settings('here', 8081)}"
+    put("port", "0")
+    refused = example.line()
+    assert refused.startswith("nothing changes: ")
+    assert "port: must not be 0" in refused
+    put("port", "8082")
+    assert example.line() == f"{settings('here', 8081)} is now {settings('here', 8082)}"
+    put("end", "true")
+    assert example.line() == f"{settings('here', 8082)} is now {settings('here', 8082, 'True')}"
+    assert example.rest() == []

@@ -1,0 +1,47 @@
+"""The examples for gRPC: calls continue while instances die and come."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+# Its native module may be that of another interpreter, whose packages are on the path.
+pytest.importorskip("grpc", exc_type=ImportError)
+EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
+
+
+@pytest.fixture
+def start(etcd):
+    """Start an example. Return the process, whose output is text."""
+    started = []
+
+    def start(name):
+        program = [sys.executable, EXAMPLES / f"{name}.py", etcd.endpoint]
+        started.append(subprocess.Popen(program, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        return started[-1]
+
+    yield start
+    for process in started:
+        process.kill()
+        process.communicate()
+
+
+def test_calls_continue_while_an_instance_dies_and_a_new_one_gets_its_share(start):
+    def serving():
+        process = start("grpc_server")
+        return process, process.stdout.readline().split()[-1]
+
+    (dies, its_address), (stays, other) = serving(), serving()
+    client = start("grpc_client")
+    assert client.stdout.readline() == "waiting for an instance\n"
+    assert {client.stdout.readline() for _ in range(2)} == {f"{each} has answered\n" for each in (its_address, other)}
+    dies.kill()
+    comes, new = serving()
+    assert client.stdout.readline() == f"{new} has answered\n"
+    client.terminate()
+    told, complaints = client.communicate(timeout=60)
+    assert told.endswith(" calls of 3 instances, 0 failed\n"), complaints
+    for process in (stays, comes):
+        process.terminate()
+        assert process.communicate(timeout=60) == ("ended\n", "")

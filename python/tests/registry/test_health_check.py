@@ -1,0 +1,138 @@
+"""Health checks: functions of the application that pause and resume its registration."""
+
+import asyncio
+import itertools
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from gocore_etcd import Descriptor, InvalidArgumentError, RegistrationState
+from support.async_adapter import each_api
+
+
+async def asynchronous():
+    return True
+
+
+INSTANCE = Descriptor("billing", "billing-1", "10.0.0.5:8080")
+
+
+@each_api
+def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_return(client, other, until):
+    returns, calls = threading.Event(), itertools.count()
+    health = [returns.wait]
+
+    def check():
+        next(calls)
+        return health[0]()
+
+    registration = client.register(INSTANCE, check=check, check_interval=0.05, check_timeout=0.5)
+    until(lambda: registration.state is RegistrationState.PAUSED)
+    returns.set()
+    until(lambda: registration.state is RegistrationState.REGISTERED)
+    for fails in (lambda: None, lambda: 1 / 0, asynchronous):
+        health[0] = fails
+        until(lambda: registration.state is RegistrationState.PAUSED)
+        registration.resume()
+        assert other.discover("billing") == [], "the check fails"
+        health[0] = lambda: "well"
+        until(lambda: registration.state is RegistrationState.REGISTERED)
+    registration.pause()
+    before = next(calls)
+    while next(calls) < before + 8:
+        time.sleep(0.01)
+    assert other.discover("billing") == [], "the owner has paused it"
+    registration.deregister()
+    assert registration.state is RegistrationState.DEREGISTERED
+
+
+def test_a_health_check_in_asyncio_may_be_a_plain_function(run):
+    async def story(client):
+        states = asyncio.Queue()
+        async with client.register(INSTANCE, check=lambda: False, check_interval=0.01) as registration:
+            registration.on_state(states.put)
+            while await states.get() is not RegistrationState.PAUSED:
+                pass
+
+    run(story)
+
+
+@each_api
+def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, other, caplog, until):
+    seen = []
+
+    def check():
+        seen.append(other_thread.submit(other.discover, "billing").result())
+        if len(seen) == 1:
+            raise ConnectionError("no postgres://app:s3cret@db/billing")
+        return True
+
+    with ThreadPoolExecutor() as other_thread:
+        with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
+            assert (registration.state, other.discover("billing")) == (RegistrationState.PAUSED, [])
+        until(lambda: "it raised ConnectionError: no postgres://***@db/billing" in caplog.text)
+        assert "s3cret" not in caplog.text
+        with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
+            assert (registration.state, other.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
+    assert seen == [[], []]
+
+
+def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):
+    async def story(client):
+        blocks, paused = threading.Event(), asyncio.Event()
+
+        def check():
+            while blocks.is_set() and thread.submit(other.discover, "billing").result():
+                time.sleep(0.01)
+            if blocks.is_set():
+                paused.set()
+            return True
+
+        with ThreadPoolExecutor() as thread:
+            async with client.register(INSTANCE, check=check, check_interval=0.01, check_timeout=0.5) as registration:
+                while registration.state is not RegistrationState.REGISTERED:  # noqa: ASYNC110
+                    await asyncio.sleep(0.01)
+                blocks.set()
+                await paused.wait()
+                blocks.clear()
+
+    run(story)
+
+
+def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(run):
+    async def story(client):
+        calls, states = itertools.count(), asyncio.Queue()
+
+        async def check():
+            return next(calls) > 0 or await asyncio.Event().wait()
+
+        async with client.register(INSTANCE, check=check, check_interval=0.1) as registration:
+            registration.on_state(states.put)
+            while await states.get() is not RegistrationState.REGISTERED:
+                pass
+
+    run(story)
+
+
+def test_what_cannot_be_a_health_check_is_refused(client):
+    async def check():
+        pass
+
+    class Check:
+        async def __call__(self):
+            pass
+
+    for arguments, named in [
+        ({"check": 1}, "check"),
+        ({"check": check}, "async"),
+        ({"check": Check()}, "async"),
+        ({"check_interval": "1"}, "interval"),
+    ]:
+        with pytest.raises(TypeError, match=named):
+            client.register(INSTANCE, **arguments)
+    for argument in ("check_interval", "check_timeout", "check_failures"):
+        with pytest.raises(InvalidArgumentError, match=argument):
+            client.register(INSTANCE, check=list, **{argument: 0})
+    assert client.discover("billing") == []

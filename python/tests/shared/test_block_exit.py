@@ -1,0 +1,99 @@
+"""Leaving ``with`` blocks: what they held is released, and without etcd they are left without a long delay."""
+
+import pytest
+
+from gocore_etcd import DeadlineExceededError, Descriptor, LostError
+from gocore_etcd._internal.shared import block_exit
+from support.async_adapter import each_api
+
+
+@pytest.fixture
+def leave(monkeypatch):
+    """Leave a block whose release fails, on a clock that advances only while it waits for etcd in vain."""
+    now = 0.0
+
+    def leave(outage, body=None, failure=DeadlineExceededError):
+        nonlocal now
+        with block_exit.Leaving(outage, body) as timeout:
+            now += timeout
+            raise failure("the release failed")
+        if body is not None:
+            raise body
+        return now
+
+    monkeypatch.setattr(block_exit, "monotonic", lambda: now)
+    return leave
+
+
+def test_blocks_of_a_client_that_are_left_one_after_another_share_a_limit(leave):
+    outage = block_exit.Outage()
+    waited = [leave(outage) for _ in range(5)]
+    assert waited == pytest.approx([block_exit.LIMIT] * 5, abs=0.1)
+
+
+def caused(error, origin):
+    error.__cause__ = origin
+    return error
+
+
+@pytest.mark.parametrize(
+    "replaced",
+    [
+        lambda error: error,
+        lambda error: caused(RuntimeError("the caller's own"), error),
+        lambda error: ExceptionGroup("of tasks", [error]),
+    ],
+)
+def test_an_exception_that_leaves_blocks_of_several_clients_has_one_limit(leave, replaced):
+    error = ValueError("the first")
+    for _ in range(5):
+        with pytest.raises(type(error)) as caught:
+            leave(block_exit.Outage(), error)
+        assert caught.value is error
+        error = replaced(error)
+    assert leave(block_exit.Outage(), None) - block_exit.LIMIT == pytest.approx(block_exit.LIMIT, abs=0.1)
+
+
+@pytest.mark.parametrize(("body", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
+def test_a_loss_replaces_the_exception_of_the_body_but_no_interrupt_and_no_loss(leave, body, is_kept):
+    error = body("of the body")
+    with pytest.raises(body if is_kept else LostError) as caught:
+        leave(block_exit.Outage(), error, LostError)
+    assert (caught.value is error) == is_kept
+
+
+@each_api
+def test_blocks_end_without_etcd_and_pass_on_their_exception(proxied, caplog, monkeypatch):
+    client, proxy = proxied
+    monkeypatch.setattr(block_exit, "LIMIT", 0.5)
+    with (
+        client,
+        client.lock("k", ttl=60),
+        client.campaign("k", "me", ttl=60),
+        client.register(Descriptor("k", "1", "here:1"), ttl=60),
+        client.lease(60),
+    ):
+        with pytest.raises(ValueError, match="its own"), client.lock("raises", ttl=60):
+            proxy.hold()
+            raise ValueError("its own")
+        assert "not everything could be released after ValueError" in caplog.text
+    assert caplog.text.count("etcd was away") >= 5
+
+
+@each_api
+def test_a_block_that_begins_after_an_outage_has_the_whole_limit(client):
+    client._outage.add(block_exit.LIMIT)
+    with client.lock("k"):
+        assert client._outage.waited() == 0
+
+
+@each_api
+def test_a_close_with_a_time_limit_continues_in_the_background(proxied, other, until):
+    client, proxy = proxied
+    lock = client.lock("k", ttl=600)
+    proxy.hold()
+    with pytest.raises(DeadlineExceededError, match=r"client\.close"):
+        client.close(timeout=0.05)
+    proxy.release()
+    until(lambda: other.try_lock("k")).unlock()
+    assert not lock.is_held()

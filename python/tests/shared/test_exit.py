@@ -1,0 +1,191 @@
+"""Programs end quickly and without a crash, and release everything that they can in etcd.
+
+``GOCORE_ETCD_EXITS`` is the number of programs to run. By default each story runs once; with ``GOCORE_ETCD_ALL``, 100
+programs run.
+"""
+
+import os
+import re
+import signal
+import subprocess
+import textwrap
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.exit_programs import HEAD, LEAVES, QUIET, STORIES
+
+MAX_SECONDS = 30.0
+"""How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
+
+
+def test_programs_end_quickly_and_without_a_crash(script):
+    default = 100 if "GOCORE_ETCD_ALL" in os.environ else len(STORIES)
+    exits = int(os.environ.get("GOCORE_ETCD_EXITS", default))
+    names = [list(STORIES)[number % len(STORIES)] for number in range(exits)]
+    with ThreadPoolExecutor(2) as pool:
+        problems = [problem for problem in pool.map(lambda name: _problem(script, name), names) if problem]
+    assert not problems, "\n".join(problems)
+
+
+def _problem(script, name):
+    code, out, err = script.run(textwrap.dedent(HEAD) + textwrap.dedent(STORIES[name]), "-X", "faulthandler")
+    ended = time.monotonic()
+    done = re.search(r"done ([\d.]+)", out)
+    if code != 0 or done is None or (name.startswith("non-daemon") and "worked" not in out):
+        return f"{name}: exit code {code}\n{out}\n{err[:1000]}"
+    if name in QUIET and err:
+        return f"{name}: it complains\n{err[:1000]}"
+    seconds = ended - float(done[1])
+    return f"{name}: took {seconds} s\n{err[:1000]}" if seconds > MAX_SECONDS else None
+
+
+def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never_returns(script):
+    code, _, err = script.run(
+        """
+        import logging, threading, time
+        import gocore_etcd
+        from gocore_etcd._internal.shared import dispatch as _dispatch
+        logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
+        client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
+        held = client.lock("k", ttl=30)
+        going_over, post = threading.Event(), _dispatch.State.post
+        def wait_for_the_end(process, operation, waiter):
+            going_over.set()
+            while not _dispatch.has_ended():
+                time.sleep(0.001)
+            post(process, operation, waiter)
+        _dispatch.State.post = wait_for_the_end
+        threading.Thread(target=client.lock, args=["k"], daemon=True).start()
+        going_over.wait()
+        """,
+    )
+    assert (code, err) == (0, "")
+
+
+@pytest.mark.parametrize("flags", [["-W", "error"], ["-X", "dev"]])
+def test_the_end_releases_what_is_held_and_warns_of_unclosed_clients(script, other, flags):
+    code, _, err = script.run(
+        """
+        import gocore_etcd
+        gocore_etcd._internal.shared.lifetime.EXIT_LIMIT = 30
+        client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
+        lock = client.lock("k", ttl=60)
+        client.register(gocore_etcd.Descriptor("billing", "1", "here"), ttl=60)
+        """,
+        *flags,
+    )
+    assert code == 0
+    assert re.search(r"unclosed <gocore_etcd\.Client .* open>", err)
+    assert other.discover("billing") == []
+    lock = other.try_lock("k")
+    assert lock is not None, "it was free when the program had ended"
+    lock.unlock()
+
+
+def test_atexit_functions_can_make_calls_until_the_clients_are_closed(script):
+    code, out, err = script.run(
+        """
+        import atexit
+        client = None
+        def late():
+            try:
+                client.kv.get("/none")
+            except gocore_etcd.ClosedError as error:
+                print("late", type(error).__name__)
+            try:
+                gocore_etcd.Client(ENDPOINT)
+            except gocore_etcd.ClosedError as error:
+                print("new", type(error).__name__)
+        # Registered before the package's own, so it runs after it.
+        atexit.register(late)
+        import gocore_etcd
+        client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
+        atexit.register(lambda: print("early", client.kv.get("/none")))
+        """,
+    )
+    assert (code, out.split()) == (0, ["early", "None", "late", "ClosedError", "new", "ClosedError"]), err
+
+
+@pytest.mark.parametrize("story", LEAVES)
+def test_the_end_waits_for_clients_that_are_being_closed(script, proxied, other, story):
+    _, proxy = proxied
+    head = f"""
+        import atexit, os, threading, time
+        from gocore_etcd import Client
+        from gocore_etcd._internal.shared import lifetime as _lifetime
+        PROXY, _lifetime.EXIT_LIMIT = {proxy.endpoint!r}, 30
+        def hold():
+            print("held", flush=True)
+            sys.stdin.readline()
+        atexit.register(print, "ending", flush=True)
+    """
+    with script.start(textwrap.dedent(head) + textwrap.dedent(LEAVES[story])) as process:
+        assert process.stdout.readline() == "held\n"
+        proxy.hold()
+        print(file=process.stdin, flush=True)
+        while process.stdout.readline() != "ending\n":
+            assert process.poll() is None
+        with pytest.raises(subprocess.TimeoutExpired):
+            process.wait(0.3)
+        proxy.release()
+        assert (process.wait(60), process.stderr.read()) == (0, "")
+    lock = other.try_lock("k")
+    assert lock is not None, "it was free when the program had ended"
+    lock.unlock()
+
+
+ALIVE = """
+import atexit
+# Registered before the package's own, so it runs after it.
+atexit.register(lambda: print("alive", [thread.name for thread in threads if thread.is_alive()]))
+from gocore_etcd import Client
+from gocore_etcd._internal.shared import dispatch as _dispatch, lifetime as _lifetime
+client = Client(ENDPOINT, prefix=PREFIX)
+threads = _lifetime._state.thread, _lifetime._state.log._thread
+"""
+
+INTERRUPTED = """
+class Interrupted:
+    def __init__(self, queue):
+        self._queue = queue
+    def __getattr__(self, name):
+        return getattr(self._queue, name)
+    def leave_behind(self):
+        self._queue.leave_behind()
+        raise KeyboardInterrupt
+_dispatch._state.queue = Interrupted(_dispatch._state.queue)
+"""
+
+
+@pytest.mark.parametrize(
+    ("source", "flags", "said"), [(INTERRUPTED, [], "KeyboardInterrupt"), ("", ["-W", "error"], "unclosed")]
+)
+def test_a_second_ctrl_c_or_a_warning_at_the_end_leaves_no_thread_behind(script, source, flags, said):
+    code, out, err = script.run(ALIVE + source, *flags)
+    assert (code, out) == (0, "alive []\n")
+    assert said in err
+
+
+def test_ctrl_c_at_the_end_leaves_no_thread_behind(script, proxied):
+    _, proxy = proxied
+    source = f"""
+_lifetime.EXIT_LIMIT = 30
+held_up = Client({proxy.endpoint!r}, prefix=PREFIX)
+lock = held_up.lock("k", ttl=60)
+print("held", flush=True)
+sys.stdin.readline()
+atexit.register(print, "ending", flush=True)
+"""
+    with script.start(ALIVE + source) as process:
+        assert process.stdout.readline() == "held\n"
+        proxy.hold()
+        print(file=process.stdin, flush=True)
+        assert process.stdout.readline() == "ending\n"
+        with pytest.raises(subprocess.TimeoutExpired):
+            process.wait(0.5)
+        process.send_signal(signal.SIGINT)
+        out, err = process.communicate(timeout=60)
+        assert (process.returncode, out) == (0, "alive []\n")
+        assert "KeyboardInterrupt" in err

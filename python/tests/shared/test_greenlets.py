@@ -1,0 +1,70 @@
+"""Programs in which gevent or eventlet has replaced threads with greenlets."""
+
+import pytest
+
+PATCHES = {
+    "gevent": "from gevent import monkey, spawn; monkey.patch_all(); join = lambda thread: thread.join()",
+    "eventlet": "import eventlet; eventlet.monkey_patch(); spawn = eventlet.spawn; join = lambda thread: thread.wait()",
+}
+IMPORT = "import gocore_etcd; from gocore_etcd import Client"
+
+STORY = """
+import threading, time
+client = Client(ENDPOINT, prefix=PREFIX)
+assert client.kv.put("/greenlet", "a") > 0 and client.kv.get("/greenlet").value == b"a"
+
+# Who waits lets the others run: else the one that has the lock could never give it back.
+lock = client.lock("k", ttl=30)
+order = []
+def wait():
+    with client.lock("k", ttl=30):
+        order.append("second")
+waiting = spawn(wait)
+time.sleep(0.2)
+order.append("first")
+lock.unlock()
+join(waiting)
+assert order == ["first", "second"], order
+
+with client.lock("k", ttl=30):
+    try:
+        client.lock("k", ttl=30, timeout=0.3)
+    except gocore_etcd.DeadlineExceededError:
+        print("limit")
+
+# Handlers run, and may call.
+heard = []
+lost = client.lock("lost", ttl=30)
+lost.on_lost(lambda: heard.append(client.kv.get("/greenlet").value))
+client.kv.delete(gocore_etcd.Range.prefix(lost.key + "/"))
+assert lost.wait_lost(timeout=60)
+while not heard:
+    time.sleep(0.01)
+assert heard == [b"a"]
+
+watch = client.kv.watch("/greenlet")
+next(watch)
+writer = spawn(lambda: (time.sleep(0.2), client.kv.put("/greenlet", "b")))
+while not isinstance(next(watch), gocore_etcd.Changes):
+    pass
+join(writer)
+
+# The end of the program releases this.
+gocore_etcd._internal.shared.lifetime.EXIT_LIMIT = 30
+kept = client.lock("kept", ttl=60)
+print("done")
+"""
+
+
+@pytest.mark.parametrize(("package", "first"), [("gevent", "the patch"), ("eventlet", "the package")])
+def test_a_call_of_a_greenlet_lets_the_others_run(script, other, package, first):
+    imports = [PATCHES[package], IMPORT] if first == "the patch" else [IMPORT, PATCHES[package]]
+    probe = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
+    code, out, err = script.run("\n".join([probe, *imports, STORY]), "-W", "ignore", within=120)
+    if code == 77:
+        pytest.skip(f"there is no {package} for this Python")
+    assert (code, out.split()) == (0, ["limit", "done"]), err
+    assert "Traceback" not in err
+    lock = other.try_lock("kept")
+    assert lock is not None, "it was free when the program had ended"
+    lock.unlock()

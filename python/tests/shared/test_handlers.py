@@ -1,0 +1,206 @@
+"""The threads that run handlers: how many there are, and what happens when the system provides no more."""
+
+import queue
+import threading
+import time
+from functools import partial
+
+import pytest
+
+from gocore_etcd import Leading, Snapshot, config
+from gocore_etcd._internal.shared import call, dispatch, handlers
+from gocore_etcd._internal.shared import pool as _pool
+from support.helpers import steps
+
+
+@pytest.fixture
+def scarce(monkeypatch):
+    """An event. While it is set, no further thread for handlers can be started. There is none before the test
+    either."""
+    scarce, start = threading.Event(), threading.Thread.start
+
+    def start_if_there_is_one(thread):
+        if scarce.is_set() and thread.name == "gocore-etcd-handler":
+            raise RuntimeError("can't start new thread")
+        start(thread)
+
+    monkeypatch.setattr(threading.Thread, "start", start_if_there_is_one)
+    monkeypatch.setattr(_pool, "_current", _pool.Pool())
+    return scarce
+
+
+@pytest.fixture
+def busy(client, scarce):
+    """An event that ends a handler. Until then, the handler occupies the only thread."""
+    runs, ends = threading.Event(), threading.Event()
+
+    def handler(_leader):
+        runs.set()
+        ends.wait(60)
+
+    with client.observe("busy", handler):
+        assert runs.wait(60)
+        scarce.set()
+        yield ends
+        ends.set()
+
+
+def test_a_handler_without_a_thread_runs_when_another_has_ended(client, busy, caplog, until):
+    heard = queue.SimpleQueue()
+    with client.observe("k", heard.put):
+        until(lambda: "can't start new thread" in caplog.text, "the error")
+        assert [record.levelname for record in caplog.records if record.name == "gocore_etcd"] == ["ERROR"]
+        assert heard.empty()
+        busy.set()
+        assert heard.get(timeout=60) is None
+        with client.campaign("k", "me") as leadership:
+            assert heard.get(timeout=60).token == leadership.token
+
+
+def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(client, scarce, busy, caplog, until):
+    late, later = queue.SimpleQueue(), queue.SimpleQueue()
+    with client.observe("k", late.put):
+        until(lambda: "can't start new thread" in caplog.text, "the error")
+        scarce.clear()
+        with client.observe("l", later.put):
+            assert late.get(timeout=60) is later.get(timeout=60) is None
+    assert not busy.is_set()
+
+
+def test_a_slow_handler_delays_no_other_after_threads_were_scarce(client, scarce, busy, caplog, until):
+    with client.observe("k", lambda _leader: busy.wait(60)):
+        until(lambda: "can't start new thread" in caplog.text, "the error")
+        scarce.clear()
+        heard = queue.SimpleQueue()
+        with client.observe("l", heard.put):
+            assert heard.get(timeout=60) is None
+
+
+def test_a_subscription_is_refused_if_no_thread_can_be_started(client, scarce):
+    heard = queue.SimpleQueue()
+    scarce.set()
+    with pytest.raises(RuntimeError, match="can't start new thread"):
+        client.observe("k", heard.put)
+    scarce.clear()
+    with client.observe("k", heard.put):
+        assert heard.get(timeout=60) is None
+
+
+async def asynchronous(*_):
+    """Run in an event loop."""
+
+
+@pytest.mark.parametrize(("handler", "why"), [(5, "callable, not int"), (asynchronous, "a plain function")])
+def test_a_handler_that_cannot_run_is_refused(client, handler, why):
+    settings = config.Manager("app", {})
+    with client.lock("k") as lock, client.lease(10) as lease:
+        for subscribe in (
+            lock.on_lost,
+            lease.on_lost,
+            partial(client.kv.watch, "/k"),
+            partial(client.observe, "k"),
+            settings.on_change,
+            settings.on_error,
+        ):
+            with pytest.raises(TypeError, match=f"handler must be {why}"):
+                subscribe(handler)
+
+
+def test_an_interrupted_start_leaves_no_subscription(client, interrupted, until):
+    begins = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
+    begins = {each.__code__ for each in begins}
+    heard, kept, waiting = [[]], [], set(dispatch._state.waiting)
+    for step in steps():
+        subscription, interrupt = interrupted(
+            lambda: client.observe("k", heard[-1].append), step, lambda code: code in begins
+        )
+        if subscription is not None:
+            break
+        heard.append([])
+        # The interrupt keeps its traceback, which refers to the unfinished subscription.
+        kept.append(interrupt)
+    assert step > 20, "it was interrupted in the middle"
+    told = [len(each) for each in heard]
+    with subscription, client.campaign("k", "me") as leadership:
+        while not heard[-1] or getattr(heard[-1][-1], "token", 0) != leadership.token:
+            time.sleep(0.001)
+        # Any other handler would also be called within this time.
+        time.sleep(0.1)
+    # Not checked for the last bytecodes, which return the subscription to the caller: no signal handler can run there.
+    assert [len(each) for each in heard[:-4]] == told[:-4]
+    until(lambda: len(set(dispatch._state.waiting) - waiting) <= 3, "the end of all others that wait")
+
+
+def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(client, monkeypatch, until):
+    pool, heard, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
+
+    def count(process, operation, waiter):
+        # Slow requests use the dispatcher too.
+        if not isinstance(waiter, call.LockWaiter):
+            posted.append(waiter)
+        post(process, operation, waiter)
+
+    monkeypatch.setattr(_pool, "_current", pool)
+    monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
+    monkeypatch.setattr(dispatch.State, "post", count)
+    with client.kv.watch(client.key("k"), heard.put):
+        assert isinstance(heard.get(timeout=60), Snapshot)
+        for _ in range(3):
+            revision = client.kv.put(client.key("k"), b"")
+            while getattr(heard.get(timeout=60), "revision", 0) < revision:
+                pass
+        assert len(posted) == 1, "only for the first"
+    until(lambda: pool._waiting_threads == 0, "the end of the wait, when the subscription ends")
+
+
+def test_at_most_four_threads_wait_for_events_that_follow_soon(client, monkeypatch, until):
+    pool = _pool.Pool()
+    monkeypatch.setattr(_pool, "_current", pool)
+    monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
+    heard = [queue.SimpleQueue() for _ in range(6)]
+    subscriptions = [client.kv.watch(client.key("k"), each.put) for each in heard]
+    until(lambda: pool._waiting_threads == 4 and pool._idle >= 1, "the return of the other threads")
+    revision = client.kv.put(client.key("k"), b"")
+    for each in heard:
+        while getattr(each.get(timeout=60), "revision", 0) < revision:
+            pass
+    for each in subscriptions:
+        each.cancel()
+    until(lambda: pool._waiting_threads == 0, "the end of the waits")
+
+
+@pytest.fixture
+def full_pool(monkeypatch):
+    """A pool that does not grow. Its threads are blocked until the end of the test, and further jobs are queued."""
+    monkeypatch.setattr(_pool, "STALL_TIMEOUT", 3600)
+    monkeypatch.setattr(_pool, "_current", pool := _pool.Pool())
+    end = threading.Event()
+    for _ in range(1000):
+        pool.submit(end.wait)
+    yield pool
+    end.set()
+
+
+def test_a_burst_of_handlers_starts_a_few_dozen_threads(full_pool):
+    assert full_pool._threads == _pool.MAX_EAGER_THREADS
+
+
+def test_a_loss_is_reported_while_other_handlers_are_queued(client, full_pool, steal):
+    lost, states = threading.Event(), queue.SimpleQueue()
+    lock = client.lock("k")
+    lock.on_lost(lost.set)
+    steal(lock)
+    assert lost.wait(60)
+    with client.candidacy("k", "me", handler=states.put):
+        while not isinstance(states.get(timeout=60), Leading):
+            pass
+
+
+def test_threads_are_added_while_all_handlers_are_blocked():
+    pool, count = _pool.Pool(), 2 * _pool.MAX_EAGER_THREADS
+    all_running = threading.Barrier(count + 1, timeout=60)
+    for _ in range(count):
+        pool.submit(all_running.wait)
+    all_running.wait()
+    with pool._lock:
+        assert pool._threads == count

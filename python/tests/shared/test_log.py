@@ -1,0 +1,103 @@
+"""The library's log records arrive in Python's logging."""
+
+import logging
+import re
+import types
+
+from gocore_etcd import Client
+from gocore_etcd._internal.shared import log
+from support.helpers import Proxy, enable_auth
+
+
+def test_connecting_is_logged_under_the_name_of_the_part(endpoint, prefix, caplog, until):
+    caplog.set_level(logging.DEBUG, "gocore_etcd")
+    with Client(endpoint, prefix=prefix):
+        record = until(
+            lambda: next((record for record in caplog.records if prefix in record.getMessage()), None), "a log record"
+        )
+    assert record.name.startswith("gocore_etcd.transport")
+    assert record.levelno == logging.INFO
+    assert record.getMessage().startswith("connected")
+
+
+def test_a_secret_is_never_logged(etcd, prefix, caplog, until):
+    enable_auth(etcd.endpoint, "alice", "hush-hush", prefix)
+    proxy = Proxy(etcd.endpoint)
+    caplog.set_level(logging.DEBUG)
+    with Client(proxy.endpoint, prefix=prefix, username="alice", password="hush-hush") as client:
+        client.kv.put(client.key("k"), b"v")
+        until(lambda: "connected" in caplog.text)
+    # Search for tokens in etcd's format, wherever they appear in its answers.
+    tokens = re.findall(rb"[A-Za-z]{16}\.[0-9]+", proxy.answers)
+    assert tokens, "etcd gave the client a token"
+    for secret in ("hush", *(token.decode() for token in tokens)):
+        assert secret not in caplog.text
+
+
+def test_a_forked_child_logs_too(script):
+    code, out, err = script.run(
+        """
+        import logging, os, time
+        logging.basicConfig(stream=sys.stdout, level=logging.INFO, format="%(process)d %(name)s %(message)s")
+        from gocore_etcd import Client
+        Client(ENDPOINT, prefix=PREFIX).close()
+        pid = os.fork()
+        if pid == 0:
+            Client(ENDPOINT, prefix=PREFIX).close()
+            sys.exit(0)
+        assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == 0
+        """,
+    )
+    assert code == 0, err
+    assert len({line.split()[0] for line in out.splitlines() if "connected" in line}) == 2, out
+
+
+def test_without_a_logging_configuration_messages_name_the_package(script, etcd):
+    with script.start(
+        f"""
+        import gocore_etcd, threading
+        from gocore_etcd._internal.shared import block_exit
+        block_exit.LIMIT = 0.5
+        heard = threading.Event()
+        def handler(leader):
+            heard.set()
+            raise ZeroDivisionError
+        with gocore_etcd.Client({etcd.endpoint!r}, prefix=PREFIX) as client, client.lock("k", ttl=10):
+            client.observe("k", handler)
+            heard.wait()
+            print("held", flush=True)
+            sys.stdin.readline()
+            sys.exit(3)
+        """
+    ) as process:
+        assert process.stdout.readline() == "held\n"
+        etcd.stop()
+        _, err = process.communicate("\n", timeout=60)
+    assert process.returncode == 3
+    said = [line for line in err.splitlines() if line.startswith("gocore_etcd: ")]
+    assert "gocore_etcd: a handler raised" in said
+    assert any("not everything could be released after SystemExit: lock.unlock: " in line for line in said), err
+    endpoint = re.escape(f"http://{etcd.endpoint}")
+    left = rf"gocore_etcd: an endpoint is not used until it works again \(endpoint={endpoint} why=.+\)"
+    assert any(re.fullmatch(left, line) for line in said), err
+    traced = err[err.index("Traceback") : err.rindex("ZeroDivisionError")]
+    others = [line for line in err.splitlines() if line not in said and line not in traced]
+    assert set(others) <= {"ZeroDivisionError"}
+
+
+def test_a_handler_of_logging_that_raises_costs_only_its_record(monkeypatch):
+    taken, asked = [([(20, "gocore_etcd_core::session", str(number))], number) for number in range(3)], []
+
+    def refuse(record):
+        asked.append((record.name, record.getMessage()))
+        raise ZeroDivisionError
+
+    for name in ("gocore_etcd", "gocore_etcd.session"):
+        monkeypatch.setattr(logging.getLogger(name), "filters", [refuse])
+        monkeypatch.setattr(logging.getLogger(name), "isEnabledFor", lambda _: True)
+    reader = log.Reader.__new__(log.Reader)
+    reader._log = types.SimpleNamespace(take=lambda: taken.pop(0) if taken else None)
+    reader._run()
+    assert [text for name, text in asked if name == "gocore_etcd.session"] == ["0", "1", "2"]
+    dropped = [text for name, text in asked if name == "gocore_etcd"]
+    assert dropped == [f"{number} records of the log were dropped: its handlers are too slow" for number in (1, 2)]

@@ -1,0 +1,149 @@
+"""Ctrl-C while a blocking call waits in the main thread."""
+
+import contextlib
+import os
+import signal
+import sys
+import threading
+import time
+
+import pytest
+
+from gocore_etcd import EtcdError, MalformedError
+from gocore_etcd._internal.shared import threads
+from support.helpers import ALL
+
+MOMENTS = 30 if ALL else 12
+SOON = 10.0
+"""How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
+
+
+def _interrupt(delay, sent):
+    """Create a timer that sends SIGINT to this process from another thread."""
+
+    def send():
+        sent.append(time.monotonic())
+        os.kill(os.getpid(), signal.SIGINT)
+
+    return threading.Timer(delay, send)
+
+
+WAITS = {
+    "lock": lambda client: client.lock("k", ttl=30),
+    "watch": lambda client: list(client.kv.watch("/k")),
+    "campaign": lambda client: client.campaign("k", "me", ttl=30),
+    "work": lambda client: client.run_as_leader("k", "me", ttl=30)(lambda _: pytest.fail("it does not lead"))(),
+}
+
+
+@pytest.mark.parametrize("wait", WAITS.values(), ids=WAITS)
+def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(client, other, contenders, candidates, until, wait):  # noqa: PLR0917
+    latencies = []
+    with other.lock("k", ttl=30), other.campaign("k", "other", ttl=30):
+        for delay in (0.01, 0.1, 0.1):
+            sent = []
+            timer = _interrupt(delay, sent)
+            with pytest.raises(KeyboardInterrupt) as kept:
+                timer.start()
+                wait(client)
+            latencies.append(time.monotonic() - sent[0])
+            timer.join()
+            # This must happen although `kept` refers to the traceback, and so to the frame that waited.
+            until(lambda: len(contenders("k")) == len(candidates("k")) == 1)
+            del kept
+    assert min(latencies) < SOON
+    assert client.kv.get("/none") is None
+
+
+def test_ctrl_c_ends_the_leader_s_work_and_resigns(client, candidates):
+    timer = _interrupt(0.1, [])
+
+    @client.run_as_leader("k", "me", ttl=30)
+    def work(leadership):
+        timer.start()
+        leadership.wait_lost()
+
+    with pytest.raises(KeyboardInterrupt):
+        work()
+    timer.join()
+    assert candidates("k") == []
+
+
+def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied, other):
+    client, proxy = proxied
+    kept = client.lock("kept", ttl=60)
+    proxy.hold()
+    timer = _interrupt(0.1, [])
+    with pytest.raises(KeyboardInterrupt):
+        timer.start()
+        client.close()
+    timer.join()
+    proxy.release()
+    client.close()
+    assert not kept.is_held()
+    free = other.try_lock("kept")
+    assert free is not None, "it was given back"
+    free.unlock()
+
+
+def test_ctrl_c_at_any_moment_leaks_no_lock(client, other):
+    for moment in range(MOMENTS):
+        timer = _interrupt(moment * 0.012 / MOMENTS, [])
+        with contextlib.suppress(KeyboardInterrupt):
+            timer.start()
+            client.lock("k", ttl=30).unlock()
+            time.sleep(30)  # until the signal comes
+        timer.join()
+    other.lock("k", timeout=60).unlock()
+
+
+def test_a_signal_handler_can_make_calls(client):
+    seen = []
+
+    def handler(_signal, _frame):
+        seen.append(client.kv.get("/none"))
+
+    before = signal.signal(signal.SIGALRM, handler)
+    try:
+        signal.setitimer(signal.ITIMER_REAL, 0.05)
+        lock = client.lock("k", ttl=10)
+        assert not lock.wait_lost(timeout=0.3)
+        lock.unlock()
+    finally:
+        signal.signal(signal.SIGALRM, before)
+    assert seen == [None]
+
+
+@pytest.mark.parametrize("at", ["as it is made", "as it is copied"])
+def test_ctrl_c_while_an_error_is_raised_does_not_replace_it(client, monkeypatch, at):
+    client.kv.put(client.key("elections", "k", "foreign"), b"\xff")
+    signals = [signal.SIGINT] if at == "as it is made" else [signal.SIGINT, None]
+
+    def interrupted(error, *args, **facts):
+        if signals and (number := signals.pop()):
+            signal.raise_signal(number)
+        EtcdError.__init__(error, *args, **facts)
+
+    monkeypatch.setattr(MalformedError, "__init__", interrupted)
+    with client.observe("k") as leaders:
+        with pytest.raises(KeyboardInterrupt):
+            leaders.next(timeout=60)
+        with pytest.raises(MalformedError, match="foreign"):
+            leaders.next(timeout=60)
+
+
+def test_a_wait_notices_a_signal_that_another_thread_has_received(client, other, until):
+    main = threading.main_thread().ident
+
+    def interrupt_this_thread():
+        until(lambda: sys._current_frames()[main].f_code is threads.Signal.wait.__code__, "the wait")
+        signal.pthread_kill(threading.get_ident(), signal.SIGINT)
+
+    with other.lock("k"):
+        sender = threading.Thread(target=interrupt_this_thread)
+        with pytest.raises(KeyboardInterrupt):
+            sender.start()
+            started = time.monotonic()
+            client.lock("k", timeout=3 * SOON)
+        assert time.monotonic() - started < 3 * SOON, "it was noticed only at the timeout"
+        sender.join()

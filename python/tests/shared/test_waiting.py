@@ -1,0 +1,156 @@
+"""How a blocking call waits: first in native code, then on a Python lock. Either way it gets its answer once."""
+
+import queue
+import sys
+import threading
+import time
+import types
+
+import pytest
+
+import gocore_etcd
+from gocore_etcd import _native
+from gocore_etcd._internal.lock import calls as lock
+from gocore_etcd._internal.shared import call as _call
+from gocore_etcd._internal.shared import dispatch, held
+from support.helpers import ALL, steps
+
+SOON = 60
+"""How long something immediate may take while the machine is busy with other tests, in seconds."""
+OURS = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, held)}
+TTL = 30 * 10**9
+"""In nanoseconds."""
+HAND_OVERS = 1000 if ALL else 200
+"""How many calls stop waiting in native code at about the time of their answer."""
+
+
+@pytest.mark.parametrize("native_wait_ns", [_call.NATIVE_WAIT_NS, 0])
+def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
+    client, contenders, until, monkeypatch, native_wait_ns, interrupted
+):
+    monkeypatch.setattr(_call, "NATIVE_WAIT_NS", native_wait_ns)
+    for step in steps():
+        # The lock must be released although `kept` refers to the traceback, and so to the operation in flight.
+        lock, kept = interrupted(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in OURS)
+        if lock is not None:
+            lock.unlock()
+            break
+        with monkeypatch.context() as usual:
+            usual.setattr(_call, "NATIVE_WAIT_NS", 10**10)
+            until(lambda: contenders("k") == [])
+        del kept
+    assert step > 60, "it was interrupted in the middle"
+
+
+def test_a_request_is_answered_without_the_dispatcher(client, monkeypatch):
+    # A request times out after 8 s. If this thread were not woken, it would only see the answer after these 60 s.
+    monkeypatch.setattr(_call, "NATIVE_WAIT_NS", 60 * 10**9)
+    monkeypatch.setattr(_call, "LockWaiter", None)
+    began = time.monotonic()
+    assert client.kv.get("/none") is None
+    assert time.monotonic() - began < 30, "the library's thread wakes this one"
+
+
+def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
+    seen, handed_over, post = [], [], dispatch.State.post
+    waiting = dict(dispatch._state.waiting)
+    key = client.key("k")
+    client.kv.put(key, b"v")
+
+    def get():
+        began = time.monotonic_ns()
+        seen.append(client.kv.get(key).value)
+        return time.monotonic_ns() - began
+
+    def count(process, operation, waiter):
+        handed_over.append(waiter)
+        post(process, operation, waiter)
+
+    def call():
+        # Twice the median time of an answer. So some hand-overs happen before the answer, some at the same moment, some
+        # after.
+        longest = 2 * sorted(get() for _ in range(51))[25]
+        monkeypatch.setattr(dispatch.State, "post", count)
+        for number in range(HAND_OVERS):
+            monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HAND_OVERS)
+            get()
+
+    # On a thread, because a lost answer would block for ever.
+    thread = threading.Thread(target=call, daemon=True)
+    thread.start()
+    thread.join(2 * SOON)
+    assert seen == [b"v"] * (51 + HAND_OVERS)
+    assert dispatch._state.waiting == waiting
+    assert 0 < len(handed_over) < HAND_OVERS, "some were handed over, and others were not"
+
+
+def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, monkeypatch):
+    monkeypatch.setitem(sys.modules, "asyncio.events", types.ModuleType("asyncio.events"))
+    heard = queue.SimpleQueue()
+    with client.observe("k", heard.put):
+        assert heard.get(timeout=SOON) is None
+        with client.campaign("k", "me"):
+            assert heard.get(timeout=SOON).identity == "me"
+
+
+def begun(start):
+    """Start an operation as a blocking call does, but without waiting. Repeat if the answer arrives at once."""
+    while dispatch.begin("test").queue.wait(operation := start(), 0) is not None:
+        pass
+    return operation
+
+
+def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, contenders):
+    operation, waiter = (
+        begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
+        _call.LockWaiter(),
+    )
+    until(lambda: len(contenders("k")) == 1)
+    # By now, the answer to the request that has written this key has arrived.
+    client.kv.get("/none")
+    dispatch.process().post(operation, waiter)
+    assert waiter._done.wait(SOON)
+    assert isinstance(waiter.answer.take(), _native.Lock)
+
+
+@pytest.mark.parametrize("going_on", [True, False])
+def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, contenders, going_on):
+    with client.lock("k", ttl=30) as lock:
+        if going_on:
+            # As if a signal had interrupted the caller before it could wait.
+            lock._native.release(None)
+            until(lambda: contenders("k") == [])
+        else:
+            _native.kv_put(client._handle, None, client.key("never").encode(), b"", 0)
+            client.kv.get("/none")
+            assert client.kv.get(client.key("never")) is None
+    assert contenders("k") == []
+
+
+@pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
+def test_a_lock_without_a_waiter_is_released(client, until, contenders, ends):
+    operation = begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
+    until(lambda: len(contenders("k")) == 1)
+    # By now, the answer to the request that has written this key has arrived.
+    client.kv.get("/none")
+    if ends == "cancelled":
+        operation.cancel()
+    elif ends == "with an unknown waiter":
+        dispatch.process().queue.post(operation, 12345)
+    else:
+        del operation
+    until(lambda: contenders("k") == [])
+
+
+def test_a_late_answer_reaches_the_waiter(proxied):
+    slow, proxy = proxied
+    proxy.hold()
+    timer = threading.Timer(3 * _call.NATIVE_WAIT_NS / 1e9, proxy.release)
+    timer.start()
+    seen = []
+    # On a thread, because a lost answer would block for ever.
+    thread = threading.Thread(target=lambda: seen.append(slow.kv.get("/none")), daemon=True)
+    thread.start()
+    thread.join(SOON)
+    timer.join()
+    assert seen == [None]

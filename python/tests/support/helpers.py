@@ -1,0 +1,178 @@
+"""What the tests share: requests to etcd as an operator, a proxy, programs."""
+
+import base64
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import re
+import socket
+import subprocess
+import sys
+import textwrap
+import threading
+from functools import partial
+from pathlib import Path
+
+import gocore_etcd
+
+ALL = "GOCORE_ETCD_ALL" in os.environ
+"""Whether to run what is left out by default."""
+
+
+def steps():
+    """Count the bytecodes before which a call is interrupted: by default every third."""
+    return itertools.count(step=1 if ALL else 3)
+
+
+def enable_auth(endpoint, user, password, prefix):
+    """Enable authentication, with a user who may only read and write below the prefix."""
+    auth = partial(post, endpoint)
+    auth("/v3/auth/user/add", name="root", password=password)
+    auth("/v3/auth/user/grant", user="root", role="root")
+    auth("/v3/auth/user/add", name=user, password=password)
+    auth("/v3/auth/role/add", name="few")
+    keys = gocore_etcd.Range.prefix(prefix)
+    first, end = (base64.b64encode(key).decode() for key in (keys.first, keys.end))
+    auth("/v3/auth/role/grant", name="few", perm={"permType": "READWRITE", "key": first, "range_end": end})
+    auth("/v3/auth/user/grant", user=user, role="few")
+    auth("/v3/auth/enable")
+
+
+def requests(endpoint, method):
+    """Return the number of requests of this method so far."""
+    return _metric(endpoint, rf'grpc_server_started_total{{grpc_method="{method}",.*}}')
+
+
+def watchers(endpoint):
+    """Return the current number of watches."""
+    return _metric(endpoint, "etcd_debugging_mvcc_watcher_total")
+
+
+def _metric(endpoint, pattern):
+    with contextlib.closing(http.client.HTTPConnection(endpoint)) as connection:
+        connection.request("GET", "/metrics")
+        metrics = connection.getresponse().read().decode()
+    return int(re.search(rf"^{pattern} (\d+)", metrics, re.MULTILINE)[1])
+
+
+def post(endpoint, path, token=None, **body):
+    """Send a request to etcd's HTTP gateway, and return the answer."""
+    with contextlib.closing(http.client.HTTPConnection(endpoint)) as connection:
+        headers = {"Authorization": token} if token else {}
+        connection.request("POST", path, json.dumps(body), headers)
+        response = connection.getresponse()
+        answer = response.read()
+        assert response.status == 200, (path, answer)
+        return json.loads(answer)
+
+
+def reserved_port():
+    """Bind a socket that never listens. A server can listen on its port, but no other program gets it by chance."""
+    port = socket.socket()
+    port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    port.bind(("127.0.0.1", 0))
+    return port
+
+
+def block(page, title):
+    """Return the first block of a section of a page below docs/."""
+    pages = Path(__file__).parents[3] / "docs"
+    section = re.split(r"^## ", (pages / page).read_text(), flags=re.MULTILINE)
+    (found,) = (text for text in section if text.startswith(f"{title}\n"))
+    return found.split("\n```")[1].split("\n", 1)[1] + "\n"
+
+
+class Proxy:
+    """A proxy to etcd that can pause all traffic."""
+
+    def __init__(self, endpoint):
+        self.answers = bytearray()
+        """Everything that etcd has sent."""
+        host, port = endpoint.removeprefix("http://").rsplit(":", 1)
+        self._to = host, int(port)
+        self._passes = threading.Event()
+        self._passes.set()
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.endpoint = f"127.0.0.1:{self._listener.getsockname()[1]}"
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def hold(self):
+        """Pause all traffic."""
+        self._passes.clear()
+
+    def release(self):
+        """Resume the traffic."""
+        self._passes.set()
+
+    def _accept(self):
+        while True:
+            near, _ = self._listener.accept()
+            try:
+                far = socket.create_connection(self._to)
+            except OSError:  # etcd has ended while a client is still closing in the background
+                near.close()
+                continue
+            for ends in ((near, far, bytearray()), (far, near, self.answers)):
+                threading.Thread(target=self._pump, args=ends, daemon=True).start()
+
+    def _pump(self, source, sink, passed):
+        with contextlib.suppress(OSError), source, sink:
+            while data := source.recv(65536):
+                self._passes.wait()
+                passed += data
+                sink.sendall(data)
+
+
+class Picture:
+    """An application's copy of the watched keys, with the revision of the last change of each."""
+
+    def __init__(self):
+        self.keys = {}
+        self.revision = 0
+        self.snapshots = 0
+        self.coalesced = False
+
+    def update(self, update):
+        match update:
+            case gocore_etcd.Snapshot(revision, kvs):
+                self.keys = {kv.key: kv.mod_revision for kv in kvs}
+                self.revision = revision
+                self.snapshots += 1
+            case gocore_etcd.Changes(revision, changes, coalesced):
+                assert revision > self.revision, "in order, and none twice"
+                self.revision = revision
+                self.coalesced |= coalesced
+                for change in changes:
+                    if isinstance(change, gocore_etcd.Put):
+                        self.keys[change.key] = change.revision
+                    else:
+                        del self.keys[change.key]
+
+    def assert_true(self, client, prefix):
+        listing = client.kv.list(gocore_etcd.Range.prefix(prefix))
+        assert self.keys == {kv.key: kv.mod_revision for kv in listing.kvs}
+
+
+class Script:
+    """Runs separate programs that use the package."""
+
+    def __init__(self, endpoint, prefix):
+        self._args = [endpoint, prefix]
+
+    def start(self, source, *flags):
+        head = "import sys\nENDPOINT, PREFIX = sys.argv[1:3]\n"
+        command = [sys.executable, *flags, "-c", head + textwrap.dedent(source), *self._args]
+        pipe = subprocess.PIPE
+        return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)
+
+    def run(self, source, *flags, within=300):
+        """Run a program until it ends. Return (exit code, stdout, stderr)."""
+        with self.start(source, *flags) as process:
+            try:
+                out, err = process.communicate(timeout=within)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                raise
+        return process.returncode, out, err

@@ -1,0 +1,259 @@
+"""What is special to watches in asyncio: cancellation, and event loops that end, are busy or are blocked."""
+
+import asyncio
+import gc
+import itertools
+import random
+import threading
+import time
+import weakref
+
+import pytest
+
+import gocore_etcd
+from gocore_etcd import Changes, Connected, Snapshot, aio
+from support.watches import loop_until, write_while_the_loop_stands_still
+
+
+async def until_connected(watch):
+    while await watch.next(timeout=60) != Connected(True):
+        pass
+
+
+async def change(watch):
+    """Return the next update that is not about the connection, because a pause may be taken for an outage."""
+    while isinstance(update := await anext(watch), Connected):
+        pass
+    return update
+
+
+def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all_keys):
+    async def story(client):
+        cancelled, values, wanted = 0, [], None
+        watch = client.kv.watch(all_keys)
+        assert isinstance(await anext(watch), Snapshot)
+
+        async def write():
+            nonlocal wanted
+            for number in itertools.count():
+                await client.kv.put(client.key("w", "a"), b"%d" % number)
+                if number >= 100 and cancelled > 100:
+                    wanted = number + 1
+                    return
+
+        writing = asyncio.create_task(write())
+        while wanted is None or len(values) < wanted:
+            try:
+                limit = random.choice([0, 0.00005, 0.0003, 0.001])  # noqa: S311
+                update = await asyncio.wait_for(anext(watch), limit)
+            except TimeoutError:
+                cancelled += 1
+                continue
+            if isinstance(update, Changes):
+                values.append(int(update.changes[0].kv.value))
+        await writing
+        assert values == list(range(wanted))
+        watch.close()
+
+    run(story)
+
+
+def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run, all_keys):
+    async def story(client):
+        watch = client.kv.watch(all_keys)
+        assert isinstance(await anext(watch), Snapshot)
+        await until_connected(watch)
+        for _ in range(20):
+            waiting = asyncio.ensure_future(change(watch))
+            await asyncio.sleep(0.001)
+            put = asyncio.ensure_future(client.kv.put(client.key("w", "a"), b""))
+            # The loop is blocked while the update arrives, so that it finds both the wake-up and the cancellation.
+            await asyncio.sleep(0)
+            time.sleep(0.01)  # noqa: ASYNC251
+            waiting.cancel()
+            await asyncio.wait([waiting])
+            revision = await put
+            update = await change(watch) if waiting.cancelled() else waiting.result()
+            assert update.revision == revision
+        watch.close()
+
+    run(story)
+
+
+def test_a_watch_can_be_closed_from_another_thread(run):
+    async def story(client):
+        watch = client.kv.watch("/none")
+        assert isinstance(await anext(watch), Snapshot)
+        threading.Timer(0.1, watch.close).start()
+        assert [update async for update in watch if not isinstance(update, Connected)] == []
+
+    run(story)
+
+
+def test_a_busy_iteration_lets_other_tasks_run(run, client, all_keys):
+    async def story(ours):
+        watch = ours.kv.watch(all_keys)
+        assert isinstance(await anext(watch), Snapshot)
+        await ours.kv.put(ours.key("w", "begin"), b"")
+        while not isinstance(await anext(watch), Changes):
+            pass
+        write_while_the_loop_stands_still(client, 600)
+        turns = 0
+
+        async def tick():
+            nonlocal turns
+            while True:
+                turns += 1
+                await asyncio.sleep(0)
+
+        ticking = asyncio.create_task(tick())
+        for _ in range(600):
+            await anext(watch)
+        ticking.cancel()
+        watch.close()
+        assert turns >= 600 // gocore_etcd.aio.watch.UPDATES_PER_TURN
+
+    run(story)
+
+
+def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
+    async def connected():
+        return await aio.Client(endpoint, prefix=prefix)
+
+    ours = asyncio.run(connected())
+    watch = ours.kv.watch(client.key("k"))
+
+    async def take():
+        return await asyncio.wait_for(change(watch), 60)
+
+    async def give_up():
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(change(watch), 0.01)
+
+    assert isinstance(asyncio.run(take()), Snapshot)
+    for _ in range(20):
+        asyncio.run(give_up())
+        revision = client.kv.put(client.key("k"), b"")
+        assert asyncio.run(take()).revision == revision
+    watch.close()
+    asyncio.run(ours.close())
+
+
+def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, caplog):
+    async def story(client):
+        loop, plain, awaited, running = asyncio.get_running_loop(), [], [], 0
+
+        def handler(update):
+            assert asyncio.get_running_loop() is loop
+            if isinstance(update, Connected):
+                return
+            plain.append(update)
+            raise ZeroDivisionError
+
+        async def async_handler(update):
+            nonlocal running
+            if isinstance(update, Connected):
+                return
+            running += 1
+            assert running == 1
+            await asyncio.sleep(random.choice([0, 0.001]))  # noqa: S311
+            await client.kv.get("/none")
+            running -= 1
+            awaited.append(update)
+            if len(awaited) % 3 == 0:
+                raise ZeroDivisionError
+            if len(awaited) % 3 == 1:
+                raise asyncio.CancelledError
+
+        async def blocked(_update):
+            await asyncio.sleep(600)
+
+        client.kv.watch(all_keys, blocked)
+        with client.kv.watch(all_keys, handler), client.kv.watch(all_keys, async_handler):
+            await loop_until(lambda: len(plain) == len(awaited) == 1)
+            revisions = [await client.kv.put(client.key("w", "a"), b"") for _ in range(32)]
+            await loop_until(lambda: len(plain) == len(awaited) == 33)
+        for seen in (plain, awaited):
+            assert isinstance(seen[0], Snapshot)
+            assert [update.revision for update in seen if isinstance(update, Changes)] == revisions
+        logged = [record.exc_info[0] for record in caplog.records if record.exc_info]
+        assert logged.count(ZeroDivisionError) == 33 + 11
+        assert logged.count(asyncio.CancelledError) == 11
+
+    run(story)
+
+
+def test_a_busy_handler_lets_other_tasks_run(run, client, all_keys):
+    async def story(ours):
+        handled, turns = [], 0
+
+        def handler(update):
+            handled.append(update)
+
+        subscription = ours.kv.watch(all_keys, handler)
+        await loop_until(lambda: Connected(True) in handled)
+        write_while_the_loop_stands_still(client, 200)
+        while sum(isinstance(update, Changes) for update in handled) < 200:
+            turns += 1
+            await asyncio.sleep(0)
+        subscription.cancel()
+        assert turns >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
+
+    run(story)
+
+
+def test_a_subscription_ends_with_its_loop(endpoint, prefix, until):
+    subscriptions = []
+
+    async def story(client):
+        client = client or await aio.Client(endpoint, prefix=prefix)
+        connected = asyncio.Event()
+
+        async def handler(update):
+            if update == Connected(True):
+                connected.set()
+            await asyncio.sleep(600 if isinstance(update, Changes) else 0)
+
+        subscriptions.append(weakref.ref(client.kv.watch(client.key("k"), handler)))
+        await connected.wait()
+        return client
+
+    client = None
+    for _ in range(5):
+        client = asyncio.run(story(client))
+    until(lambda: gc.collect() is not None and not any(each() for each in subscriptions), "the end of all of them")
+    asyncio.run(client.close())
+
+
+def test_the_end_of_a_loop_cancels_a_waiting_handler(endpoint, prefix):
+    ended = []
+
+    async def story():
+        async with aio.Client(endpoint, prefix=prefix) as client:
+            reached = asyncio.Event()
+
+            async def handler(_):
+                reached.set()
+                try:
+                    await asyncio.sleep(600)
+                finally:
+                    ended.append(True)
+
+            subscription = client.kv.watch("/k", handler)
+            await reached.wait()
+        return subscription
+
+    began = time.monotonic()
+    assert asyncio.run(story())._source.is_closed
+    assert ended == [True]
+    assert time.monotonic() - began < 100
+
+
+def test_a_handler_needs_a_loop(endpoint):
+    async def connected():
+        return await aio.Client(endpoint)
+
+    client = asyncio.run(connected())
+    with pytest.raises(RuntimeError, match="no running event loop"):
+        client.kv.watch("/k", print)
+    asyncio.run(client.close())
