@@ -2,7 +2,7 @@
 
 ``python config.py [ENDPOINT]...`` (default: 127.0.0.1:2379). It stores ``billing.yaml`` in the current directory, and
 also starts while etcd is unavailable. Edit the file, or put a value into etcd, where it applies to all machines:
-``etcdctl put /go-core/config/billing/port 8081``. The program ends when the value ``end`` is true.
+``etcdctl put /go-core/config/billing/port 8081``. The program exits when the value ``end`` is true.
 """
 
 import sys

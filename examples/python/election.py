@@ -18,25 +18,25 @@ def main() -> None:
         def write(leadership: Leadership) -> int | Again:
             """Work for a second, but stop if the leadership is lost, because the next leader may start at any moment.
 
-            etcd refuses the write if somebody else leads by the time it arrives. Then the work starts again.
+            etcd refuses the write if another client leads by the time it arrives. Then the work starts again.
             """
-            say(f"leading with fencing token {leadership.token}")
+            print_line(f"leading with fencing token {leadership.token}")
             if leadership.wait_lost(timeout=1):
                 return AGAIN
             return leadership.put(client.key("reports", "last"), b"all is well")
 
         with client.observe("reporter", show):
             revision = write()
-        say(f"the report was written at revision {revision}")
-        say("resigned")
+        print_line(f"the report was written at revision {revision}")
+        print_line("resigned")
 
 
 def show(leader: Leader | None) -> None:
     """Print who leads. Called on a thread of the library."""
-    say(f"{leader.identity} leads with token {leader.token}" if leader else "nobody leads")
+    print_line(f"{leader.identity} leads with token {leader.token}" if leader else "nobody leads")
 
 
-def say(line: str) -> None:
+def print_line(line: str) -> None:
     """Print a line with a single write, because another thread may print at the same time."""
     print(f"{line}\n", end="", flush=True)
 

@@ -16,7 +16,7 @@ async def main() -> None:
         async def write(leadership: Leadership) -> int:
             """Work for a second. If the leadership is lost, this is cancelled, and starts again once it is won.
 
-            etcd refuses the write if somebody else leads by the time it arrives. Then the work starts again.
+            etcd refuses the write if another client leads by the time it arrives. Then the work starts again.
             """
             print(f"leading with fencing token {leadership.token}", flush=True)
             await asyncio.sleep(1)

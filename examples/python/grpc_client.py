@@ -1,7 +1,7 @@
-"""Calls a gRPC service, while its instances come, end and are killed.
+"""Calls a gRPC service, while its instances start, stop and are killed.
 
 ``python grpc_client.py [ENDPOINT]...`` (default: 127.0.0.1:2379). It needs ``grpcio``. Start some ``grpc_server.py``.
-The program ends at SIGTERM.
+The program exits at SIGTERM.
 """
 
 import signal

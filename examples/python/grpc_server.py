@@ -1,7 +1,7 @@
 """A gRPC service whose instances register themselves. ``grpc_client.py`` calls them.
 
 Run it several times: ``python grpc_server.py [ENDPOINT]...`` (default: 127.0.0.1:2379). It needs ``grpcio``. At SIGTERM
-it finishes what it has begun, and ends.
+it finishes the calls in progress, and exits.
 """
 
 import signal
@@ -33,7 +33,7 @@ def main() -> None:
         registration = client.register(Descriptor("greeter", address, address))
         print(f"serving at {address}", flush=True)
         ended.wait()
-        registration.pause()  # no new callers come, because nobody finds the instance any more
+        registration.pause()  # no new callers come, because the instance is no longer listed
         server.stop(grace=4).wait()
     print("ended", flush=True)
 

@@ -24,7 +24,7 @@ def main() -> None:
 def work(client: Client, lock: Lock) -> int:
     """Work for a second, but stop if the lock is lost, because the next owner may start at any moment.
 
-    etcd refuses the write if somebody else owns the lock by the time it arrives.
+    etcd refuses the write if another client owns the lock by the time it arrives.
     """
     lock.wait_lost(timeout=1)
     return lock.put(client.key("reports", "last"), b"all is well")

@@ -21,7 +21,7 @@ async def main() -> None:
 async def work(client: Client, lock: Lock) -> int:
     """Work for a second, but stop if the lock is lost, because the next owner may start at any moment.
 
-    etcd refuses the write if somebody else owns the lock by the time it arrives.
+    etcd refuses the write if another client owns the lock by the time it arrives.
     """
     await lock.wait_lost(timeout=1)
     return await lock.put(client.key("reports", "last"), b"all is well")

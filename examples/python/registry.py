@@ -32,12 +32,12 @@ def main() -> None:
                     break
                 case _:
                     print(f"not for now: {state}", flush=True)
-        # With the limit, the program ends in time while etcd is away: 10 s after SIGTERM, containers are killed.
+        # With the timeout, the program exits in time without etcd: 10 s after SIGTERM, containers are killed.
         try:
             client.close(timeout=4)
             print("deregistered")
         except DeadlineExceededError as error:
-            print(error, file=sys.stderr)  # others see the instance until its TTL is over
+            print(error, file=sys.stderr)  # others see the instance until its TTL expires
 
 
 def next_of(news: SimpleQueue[RegistrationState | None]) -> RegistrationState | None:

@@ -32,7 +32,7 @@ async def main() -> None:
             await client.close(timeout=4)
             print("deregistered")
         except DeadlineExceededError as error:
-            print(error, file=sys.stderr)  # others see the instance until its TTL is over
+            print(error, file=sys.stderr)  # others see the instance until its TTL expires
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """Feature flags that are kept up to date by a watch.
 
 ``python watch.py [ENDPOINT]...`` (default: 127.0.0.1:2379). Then put and delete keys below ``/go-core/flags/``, stop
-etcd, start it again, compact it. The program ends when the flag ``end`` is put.
+etcd, start it again, compact it. The program exits when the flag ``end`` is put.
 """
 
 import sys
@@ -26,7 +26,7 @@ def main() -> None:
                         for change in changes:
                             apply(flags, change)
                     case Connected(connected):
-                        print("up to date" if connected else "etcd is away: changes will come later", flush=True)
+                        print("up to date" if connected else "etcd is unavailable: changes will come later", flush=True)
                 if end in flags:
                     break
 

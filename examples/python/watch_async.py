@@ -29,7 +29,7 @@ async def main() -> None:
                                     print(f"{key.decode()} is gone", flush=True)
                                     flags.pop(key, None)
                     case Connected(connected):
-                        print("up to date" if connected else "etcd is away: changes will come later", flush=True)
+                        print("up to date" if connected else "etcd is unavailable: changes will come later", flush=True)
                 if end in flags:
                     break
 

@@ -8,12 +8,12 @@ These classes block; :mod:`gocore_etcd.aio` has the same ones for asyncio.
         with client.campaign("scheduler", "10.0.0.7:8080") as leadership:
             ...  # the leader's work; leadership.is_leader() and leadership.wait_lost() tell when to stop
 
-Every error is an :class:`EtcdError`. Times are seconds or timedeltas. A ``timeout`` of None means no limit, and 0 a
+Every error is an :class:`EtcdError`. Times are seconds or timedeltas. A ``timeout`` of None waits indefinitely, and 0 a
 single attempt. If it is omitted, the default of the call applies.
 """
 
 import atexit
-import logging  # noqa: F401 - so that Python ends it after this package, which logs until then
+import logging  # noqa: F401 - so that its atexit function runs after this package's, which logs until then
 import sys
 from typing import TYPE_CHECKING
 
@@ -184,7 +184,7 @@ __all__ = [
     "__version__",
 ]
 
-_PLACES = {
+_MODULES = {
     "_internal.shared.arguments": "Key Value",
     "_internal.election.calls": "Observer",
     "_config": "Pem TlsConfig",
@@ -230,7 +230,7 @@ if not TYPE_CHECKING:  # a type checker would accept every name
         if name == "__version__":
             found = import_module("._native", __name__).VERSION
         elif name in __all__:
-            place = next((place for place, names in _PLACES.items() if name in names.split()), "_errors")
+            place = next((place for place, names in _MODULES.items() if name in names.split()), "_errors")
             found = getattr(import_module(f".{place}", __name__), name)
         else:
             try:

@@ -81,29 +81,29 @@ def endpoint_list(endpoints: str | Iterable[str]) -> list[str]:
 
 def labels(given: Mapping[str, str] | None) -> dict[str, str]:
     """Return a copy of the constant labels of the metrics."""
-    name, words = "metric_labels", "a mapping of str to str"
-    items = (checked(name, given, Mapping | None, words) or {}).items()
-    return {checked(name, key, str, words): checked(name, value, str, words) for key, value in items}
+    name, expected = "metric_labels", "a mapping of str to str"
+    items = (checked(name, given, Mapping | None, expected) or {}).items()
+    return {checked(name, key, str, expected): checked(name, value, str, expected) for key, value in items}
 
 
-def checked(argument: str, value: T, kind: type | UnionType, words: str) -> T:
+def checked(argument: str, value: T, kind: type | UnionType, expected: str) -> T:
     """Return a setting after checking its type. Errors never contain the value, which may be a secret."""
     if not isinstance(value, kind):
-        raise _wrong_type(argument, words, value)
+        raise _wrong_type(argument, expected, value)
     if isinstance(value, str) and any("\ud800" <= char <= "\udfff" for char in value):
-        raise invalid(_OP, argument, "is no text: surrogates not allowed")
+        raise invalid(_OP, argument, "is not UTF-8: surrogates not allowed")
     return value
 
 
-def _wrong_type(argument: str, words: str, value: object) -> TypeError:
-    return TypeError(f"{argument} must be {words}, not {type(value).__name__}")
+def _wrong_type(argument: str, expected: str, value: object) -> TypeError:
+    return TypeError(f"{argument} must be {expected}, not {type(value).__name__}")
 
 
 def optional_path(argument: str, path: str | os.PathLike[str] | None) -> str | None:
-    """Return an optional path as text."""
-    words = "str or os.PathLike[str]"
-    checked(argument, path, str | os.PathLike | None, words)
-    return None if path is None else checked(argument, os.fspath(path), str, words)
+    """Return an optional path as a string."""
+    expected = "str or os.PathLike[str]"
+    checked(argument, path, str | os.PathLike | None, expected)
+    return None if path is None else checked(argument, os.fspath(path), str, expected)
 
 
 def timeout_ns(argument: str, timeout: Timeout, *, longest: int) -> int:
@@ -121,7 +121,7 @@ def optional_ns(argument: str, value: Seconds | None) -> int:
 
 
 def tls_settings(tls: TlsConfig | None) -> _Tls | None:
-    """Return the TLS settings with file paths as text."""
+    """Return the TLS settings with file paths as strings."""
     if tls is None:
         return None
     checked("tls", tls, TlsConfig, "a TlsConfig")

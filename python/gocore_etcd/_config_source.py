@@ -45,7 +45,7 @@ class ConfigVersion:
     host: str
     """The host name. Empty for changes by others."""
     action: str
-    """What was done, for people, such as ``save`` or ``rollback to version 3``; ``damaged`` if the entry is."""
+    """The operation, such as ``save`` or ``rollback to version 3``; ``damaged`` if the entry is unreadable."""
     message: str
     """The message of the save; may be empty."""
     by_others: bool

@@ -43,7 +43,7 @@ class ServiceEventType(enum.StrEnum):
     """What happened to an instance."""
 
     ADDED = "added"
-    """The instance was registered, or exists since before the watch started."""
+    """The instance was registered, or already existed when the watch started."""
     MODIFIED = "modified"
     """Its address or metadata have changed."""
     REMOVED = "removed"
@@ -55,7 +55,7 @@ class ServiceEvent:
     """One change of a service."""
 
     type: ServiceEventType
-    """What happened. Equals plain text: ``"added"``, ``"modified"`` or ``"removed"``."""
+    """What happened. Equals a plain string: ``"added"``, ``"modified"`` or ``"removed"``."""
     info: Descriptor
     """The instance. After a removal, its last known state."""
     previous: Descriptor | None

@@ -44,7 +44,7 @@ class Leading:
 class Lost:
     """The candidacy was in the queue or led, and no longer does. It queues again, at the end, as soon as it can.
 
-    Its session expired because etcd was unreachable for a TTL, or somebody deleted its key.
+    Its session expired because etcd was unreachable for a TTL, or its key was deleted.
     """
 
 
@@ -78,7 +78,7 @@ _STATES: Final[dict[str, type[CandidacyState]]] = {
 
 
 def read_leader(answer: tuple[Any, ...] | None) -> Leader | None:
-    """Convert the native leader; None if nobody leads."""
+    """Convert the native leader; None if there is no leader."""
     return None if answer is None else Leader(*answer)
 
 

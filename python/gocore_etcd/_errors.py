@@ -33,7 +33,7 @@ class ErrorKind(enum.IntEnum):
 class EtcdError(Exception):
     """The base of every error of this package.
 
-    Its text names the operation and the key. Errors can be pickled.
+    Its message names the operation and the key. Errors can be pickled.
     """
 
     kind: ClassVar[ErrorKind] = ErrorKind.INTERNAL
@@ -115,7 +115,7 @@ class CompactedError(EtcdError):
 
 
 class DeadlineExceededError(EtcdError, TimeoutError):
-    """The time limit has passed. ``maybe_applied`` says whether a write may have been applied."""
+    """The timeout has expired. ``maybe_applied`` says whether a write may have been applied."""
 
     kind = ErrorKind.DEADLINE_EXCEEDED
 
@@ -175,7 +175,7 @@ class InternalError(EtcdError):
 
 
 class MalformedError(EtcdError, ValueError):
-    """Data in etcd or in a file cannot be parsed. The text names the key and the position."""
+    """Data in etcd or in a file cannot be parsed. The message names the key and the position."""
 
     kind = ErrorKind.MALFORMED
 
@@ -196,5 +196,5 @@ def from_native(kind: int, message: str, op: str, key: str | None, retryable: bo
 
 
 def invalid(op: str, argument: str, why: str) -> InvalidArgumentError:
-    """Create the exception for an invalid argument, with the same text as the core's."""
+    """Create the exception for an invalid argument, with the same message as the core's."""
     return InvalidArgumentError(f"{op}: invalid argument: {argument}: {why}", op=op)

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._internal.shared.arguments import text, texts
+from ._internal.shared.arguments import string, texts
 from ._native import descriptor_validate
 
 
@@ -25,7 +25,7 @@ class Descriptor:
     address: str
     """Where the instance can be reached, usually ``host:port``. The library does not interpret it."""
     metadata: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """Further information for clients of the instance, such as a version or a region. Keys and values are text."""
+    """Further information for clients of the instance, such as a version or a region. Keys and values are strings."""
 
     def __post_init__(self) -> None:
         # Copy it, because the caller may change the original.
@@ -41,7 +41,7 @@ class Descriptor:
         """
         op = "descriptor.validate"
         for argument in ("name", "id", "address"):
-            text(op, argument, getattr(self, argument))
+            string(op, argument, getattr(self, argument))
         texts(op, "metadata", self.metadata)
         descriptor_validate(self)
 

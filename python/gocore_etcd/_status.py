@@ -15,19 +15,19 @@ class EndpointStatus(TypedDict):
     """The id of the cluster that has answered there last, in hexadecimal digits."""
     state: Literal["healthy", "suspect", "down"]
     in_use: bool
-    """Whether watches and renewals use it. Other requests use all healthy endpoints in turns."""
+    """Whether watches and renewals use it. Other requests use all healthy endpoints in turn."""
     failure: str | None
     """Why the last check failed."""
 
 
 class HoldingStatus(TypedDict):
-    """Something that the client holds or follows."""
+    """Something that the client holds or watches."""
 
     key: str
     """The key in etcd. For a lease, its id in hexadecimal digits."""
     state: str
     since: int
-    """When it began, in seconds since 1970."""
+    """When it started, in seconds since 1970."""
     age_seconds: NotRequired[float]
     """For watches: how old the last known state may be."""
 

@@ -1,4 +1,4 @@
-"""Durations and time limits, and their conversion for the native module."""
+"""Durations and timeouts, and their conversion for the native module."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ._errors import invalid
 
 NANOSECONDS: Final = 1_000_000_000
 MAX_NANOSECONDS: Final = 2**63 - 1
-DEFAULT_LIMIT: Final = -1
+DEFAULT_TIMEOUT: Final = -1
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 LAST_SECOND: Final = 253_402_300_799
 
@@ -33,7 +33,8 @@ Seconds: TypeAlias = float | timedelta
 """A duration: seconds, or a timedelta."""
 
 Timeout: TypeAlias = float | timedelta | Default | None
-"""How long a call may take: seconds or a timedelta. None means no limit, 0 a single attempt, DEFAULT the call's own."""
+        why = "is too long" if argument == "ttl" else f"{value!r} is too long; None means no timeout"
+        raise invalid(op, argument, why)
 
 
 def nanoseconds(op: str, argument: str, value: Seconds) -> int:
@@ -45,9 +46,11 @@ def nanoseconds(op: str, argument: str, value: Seconds) -> int:
     else:
         raise TypeError(f"{argument} must be seconds or a timedelta, not {type(value).__name__}")
     if math.isnan(seconds) or seconds < 0:
-        raise invalid(op, argument, f"{value!r} is no length of time")
+        raise invalid(op, argument, f"{value!r} is not a valid duration")
     if math.isinf(seconds) or seconds > MAX_NANOSECONDS // NANOSECONDS:
-        raise invalid(op, argument, f"{value!r} is too long; None is no limit" if argument != "ttl" else "is too long")
+        raise invalid(
+            op, argument, f"{value!r} is too long; None is unlimited" if argument != "ttl" else "is too long"
+        )
     # Rounded up, so that no positive duration becomes 0.
     return math.ceil(seconds * NANOSECONDS)
 
@@ -72,23 +75,23 @@ def from_unix_millis(millis: int) -> datetime:
 
 
 def limit(op: str, timeout: Timeout) -> int | None:
-    """Convert a time limit for the native module: nanoseconds, None for no limit, -1 for the default."""
+    """Convert a timeout for the native module: nanoseconds, None for no timeout, -1 for the default."""
     if timeout is DEFAULT:
-        return DEFAULT_LIMIT
+        return DEFAULT_TIMEOUT
     if timeout is None:
         return None
     return nanoseconds(op, "timeout", timeout)
 
 
-def request_limit(op: str, timeout: Timeout) -> int | None:
-    """Convert the time limit of a request, as :func:`limit`. But 0, a single attempt, selects the default."""
+def request_timeout_ns(op: str, timeout: Timeout) -> int | None:
+    """Convert the timeout of a request, as :func:`limit`. But 0, a single attempt, selects the default."""
     if timeout is DEFAULT:
-        return DEFAULT_LIMIT
-    return limit(op, timeout) or (None if timeout is None else DEFAULT_LIMIT)
+        return DEFAULT_TIMEOUT
+    return limit(op, timeout) or (None if timeout is None else DEFAULT_TIMEOUT)
 
 
 class Remaining:
-    """The remaining time limit for several calls of one method. Each call asks for it when it starts."""
+    """The remaining timeout for several calls of one method. Each call asks for it when it starts."""
 
     def __init__(self, nanos: int | None) -> None:
         self._nanos = nanos

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
 
 Order: TypeAlias = Literal["key", "oldest", "newest"]
-"""The order of the keys in an answer: by key, or by the time of creation, oldest or newest first."""
+"""The order of the keys in a response: by key, or by the time of creation, oldest or newest first."""
 
 Cmp: TypeAlias = Literal["==", "!=", ">", "<"]
 """The operator of a comparison."""
@@ -22,7 +22,7 @@ Cmp: TypeAlias = Literal["==", "!=", ">", "<"]
 T = TypeVar("T")
 
 _OP = "kv.range"
-_BIGGEST_LIMIT = 2**32 - 1
+_MAX_LIMIT = 2**32 - 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ class Range:
     one. ``keys_only``: reads no values. ``count_only``: reads only the number of keys. ``order``: sorts by ``"key"``,
     or by creation with the ``"oldest"`` or the ``"newest"`` first. ``created_until``: only keys created at or before
     this revision, 0 for all. ``descending``: sorts by key, descending. ``serializable``: any member may answer from its
-    own data, without consulting the others. This also works while the cluster has no quorum, and the answer may be
+    own data, without consulting the others. This also works while the cluster has no quorum, and the response may be
     older than the last write.
     """
 
@@ -123,8 +123,8 @@ class Range:
         for name in ("keys_only", "count_only", "descending", "serializable"):
             if not isinstance(getattr(self, name), bool):
                 raise TypeError(f"{name} must be bool, not {type(getattr(self, name)).__name__}")
-        if not 0 <= self.limit <= _BIGGEST_LIMIT:
-            raise invalid(_OP, "limit", f"{self.limit} is not between 0 and {_BIGGEST_LIMIT}")
+        if not 0 <= self.limit <= _MAX_LIMIT:
+            raise invalid(_OP, "limit", f"{self.limit} is not between 0 and {_MAX_LIMIT}")
 
     def next_page(self, page: Listing) -> Range | None:
         """Return the range of the next page, after ``page`` was read with this range and a ``limit``.

@@ -25,11 +25,11 @@ class Candidacy(CandidacyBase, Releasable):
     """A candidacy in the background. When it loses its place in the queue or the leadership, it enters the queue again.
 
     It is an iterator over its states: first the current state, then every change. It ends after Resigned. A slow
-    consumer may miss states, but between two leaderships it always sees one without leadership. Failures that do not
-    pass by themselves (PermissionDeniedError, ResourceExhaustedError) are raised once while the campaign is tried
+    consumer may miss states, but between two leaderships it always sees one without leadership. Permanent
+    failures (PermissionDeniedError, ResourceExhaustedError) are raised once while the campaign is tried
     again; continue to iterate.
 
-    As a context manager it resigns at the end. It also ends when nobody refers to it any more, but a :attr:`leadership`
+    As a context manager it resigns at the end. It also ends when it is no longer referenced, but a :attr:`leadership`
     obtained from it lives until that is no longer referenced either. Any thread may use it.
     """
 
@@ -37,9 +37,9 @@ class Candidacy(CandidacyBase, Releasable):
         self, client: ClientBase, native: _native.Candidacy, handler: Callable[[CandidacyState], object] | None
     ) -> None:
         super().__init__(client, native)
-        self._watch = Watch(self._news())
+        self._watch = Watch(self._state_events())
         if handler is not None:
-            Subscription(self._news(), handler, self._runner()).begin()
+            Subscription(self._state_events(), handler, self._runner()).begin()
 
     @property
     def leadership(self) -> Leadership | None:
@@ -51,10 +51,10 @@ class Candidacy(CandidacyBase, Releasable):
         """Wait for the next change. The first call returns the current state.
 
         Args:
-            timeout: seconds; no limit by default. 0 only checks.
+            timeout: seconds; no timeout by default. 0 only checks.
 
         Raises:
-            DeadlineExceededError: there was no change within the limit.
+            DeadlineExceededError: there was no change within the timeout.
             ClosedError: the candidacy has ended, and Resigned was already returned.
 
         """
@@ -63,7 +63,7 @@ class Candidacy(CandidacyBase, Releasable):
     def resign(self, *, timeout: Timeout = DEFAULT) -> None:
         """End the candidacy: resign the leadership, or leave the queue in the background. Idempotent.
 
-        It no longer leads as soon as the call begins.
+        It no longer leads as soon as the call starts.
 
         Raises:
             UnavailableError: it led and etcd is unavailable. The leadership is then released in the background, and

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Self
 
 from ._errors import DeadlineExceededError
 from ._internal.shared import dispatch, lazy
-from ._internal.shared.block_exit import Leaving
+from ._internal.shared.block_exit import BlockExit
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
 from .candidacy import WithCandidacies
@@ -47,26 +47,26 @@ class Client(
     b'now'
 
     Args:
-        endpoints: one or more of ``host:port``, ``http://host:port``, ``https://host:port``. One text may name several,
-            separated by commas or semicolons.
+        endpoints: one or more of ``host:port``, ``http://host:port``, ``https://host:port``. One string may name
+            several, separated by commas or semicolons.
         prefix: the prefix of all keys of this client.
         username: the user to authenticate as. None means no authentication.
         password: the password of that user.
         dial_timeout: how long connecting may take in total, in seconds; 5 by default.
-        request_timeout: how long a single request may take, retries included, if the call sets no limit, in seconds; 8
-            by default. etcd itself gives up after 7 s and then reports exactly what happened.
+        request_timeout: how long a single request may take, retries included, if the call sets no timeout, in seconds;
+            8 by default. etcd itself gives up after 7 s and then reports exactly what happened.
         tls: the settings for ``https``; by default the system's root certificates are trusted.
         auto_sync_interval: how often the client asks the cluster for its members, in seconds. None means never. An
             interval below 0.1 is refused.
         lazy: return at once and connect in the background, for as long as that takes. Calls wait for the connection
-            within their limits. A wrong user name or password is reported by these calls.
+            within their timeouts. A wrong user name or password is reported by these calls.
         cache_dir: a directory in which the client keeps the last known instances of services and the last known
             configurations. If etcd does not answer a ``lazy`` client within half a second, service views, configuration
-            sources and managers begin with them. It is created with mode 0700; several programs may use it. A
+            sources and managers start with them. It is created with mode 0700; several programs may use it. A
             leading ``~/`` is the home directory.
         password_file: a file with the password, in place of ``password``. Line breaks at its end are ignored. It is
             read again whenever the client authenticates, so the password can change while the client runs.
-        metric_labels: constant labels of all metrics, which tell the clients of one program apart.
+        metric_labels: constant labels of all metrics, which distinguish the clients of one program.
 
     Raises:
         InvalidArgumentError: arguments are invalid. The message lists every problem with the argument's name.
@@ -75,7 +75,7 @@ class Client(
         DeadlineExceededError: connected, but no answer within ``dial_timeout``.
 
     Close the client, or use it in a ``with`` block. That releases locks and leaderships, deregisters instances of
-    services and revokes leases. The end of the program does the same, within a second, and so does the end of a
+    services and revokes leases. Program exit does the same, within a second, and so does the exit of a
     process of :mod:`multiprocessing` or Celery. In a forked child, the parent's clients raise WrongContextError; create
     a new one.
 
@@ -98,13 +98,13 @@ class Client(
         """Release locks and leaderships, deregister instances, and end all background tasks. Idempotent.
 
         Calls in flight in other threads, and later calls, raise ClosedError. If closing is interrupted, for instance by
-        Ctrl-C, it continues in the background. Another call waits for it, and so does the end of the program.
+        Ctrl-C, it continues in the background. Another call waits for it, and so does program exit.
 
         Args:
-            timeout: how long to wait for etcd, in seconds; 5 by default, and at most.
+            timeout: how long to wait for etcd, in seconds; 5 is the default and the maximum.
 
         Raises:
-            DeadlineExceededError: etcd was unavailable until the limit. What was not released ends with its TTL. The
+            DeadlineExceededError: etcd was unavailable until the timeout. What was not released ends with its TTL. The
                 client is closed anyway.
 
         """
@@ -126,5 +126,5 @@ class Client(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_inherited():
-            with Leaving(self._outage, error) as timeout:
+            with BlockExit(self._outage, error) as timeout:
                 self._close(timeout)

@@ -72,20 +72,20 @@ class Manager(ManagerBase[T]):
             ``server.port`` of ``billing``. They can set only fields that the defaults contain, and required ones. An
             empty variable counts as unset.
             Lists and dicts are written in YAML: ``[a, b]``.
-        environment_prefix: uses environment variables whose names start with this text instead of the name. Choose one
-            if Kubernetes has a service with the name of the configuration, for which it sets variables such as
+        environment_prefix: uses environment variables whose names start with this string instead of the name. Choose
+            one if Kubernetes has a service with the name of the configuration, for which it sets variables such as
             ``BILLING_PORT``.
         save_defaults: whether the defaults are saved if nothing is stored yet. Secrets in them, such as pydantic's
             ``SecretStr``, are never saved then, nor are values that pydantic-settings was given or has read from the
-            environment, ``.env`` or ``secrets_dir``.
+            environment, ``.env`` or ``secrets_dir``. With either setting, writes refuse a list that has such items.
         strict: whether a dict of defaults counts as a type. Then a value of another kind than its default, such as
             ``port: 80a``, is refused instead of logged, and :meth:`write` and :meth:`update` keep stored values that
             the defaults have no field for.
         start_with_last_accepted: whether the program starts with the settings that it has accepted last, if the first
             read refuses those in etcd. That needs a client with a ``cache_dir``. A warning, :attr:`last_error` and
             :meth:`age` say that they are old.
-        validate: called with new settings. It refuses them by raising an exception, whose text is the reason. It must
-            return quickly.
+        validate: called with new settings. It refuses them by raising an exception, whose message is the reason. It
+            must return quickly.
 
     Raises:
         InvalidArgumentError: the name is not a valid file name, or the defaults or overrides cannot be stored.
@@ -100,7 +100,7 @@ class Manager(ManagerBase[T]):
         error, unless a watch will report its changes.
 
         Args:
-            timeout: how long the call may take in total, in seconds; by default only the limits of the sources'
+            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
                 requests apply.
 
         Raises:
@@ -110,7 +110,7 @@ class Manager(ManagerBase[T]):
             UnavailableError: the base is in etcd, which is unavailable.
 
         """
-        return _run(self._reading(timeout))
+        return _run(self._read_steps(timeout))
 
     def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings in the base, and put them in force.
@@ -123,11 +123,11 @@ class Manager(ManagerBase[T]):
 
         Args:
             settings: the complete settings, for example a changed copy of the result of :meth:`get`.
-            timeout: how long the call may take in total, in seconds; by default only the limits of the sources'
+            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
                 requests apply.
 
         Raises:
-            ConflictError: somebody else has changed the same value since it was read. Nothing has changed; see
+            ConflictError: another client has changed the same value since it was read. Nothing has changed; see
                 :meth:`update`.
             InvalidArgumentError: the settings were refused, or a dict omits an entry that has a default, which would
                 apply again. Nothing has changed.
@@ -135,7 +135,7 @@ class Manager(ManagerBase[T]):
                 the new ones may be stored.
 
         """
-        _run(self._writing(settings, timeout))
+        _run(self._write_steps(settings, timeout))
 
     def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
         """Change the newest settings, and return those in force then.
@@ -146,20 +146,20 @@ class Manager(ManagerBase[T]):
         ...     settings.update(lambda newest: newest["hosts"].append("db1"))
         {'hosts': ['db1'], 'port': 8080}
 
-        This reads the settings, calls ``change`` with a copy of them, and writes the result. If somebody else has
+        This reads the settings, calls ``change`` with a copy of them, and writes the result. If another client has
         changed one of the same values meanwhile, it starts again.
 
         Args:
             change: a plain function that returns the new settings, or changes its argument and returns None. It may be
                 called several times.
-            timeout: how long the call may take in total, in seconds; by default only the limits of the sources'
+            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
                 requests apply.
 
         Raises:
             EtcdError: those of :meth:`read` and :meth:`write`, except ConflictError.
 
         """
-        return _run(self._updating(change, timeout))
+        return _run(self._update_steps(change, timeout))
 
     def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings as :meth:`read`, and then watch all sources until :meth:`stop_watch`.
@@ -168,24 +168,24 @@ class Manager(ManagerBase[T]):
         deleted, its values no longer apply. A second call starts the watch again.
 
         Args:
-            timeout: how long the call may take in total, in seconds; by default only the limits of the sources'
+            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
                 requests apply. With None, it waits until the base can be read.
 
         Raises:
             UnsupportedError: no source can be watched.
-            UnavailableError: the base is in etcd, which is unavailable. The settings are watched all the same, and the
+            UnavailableError: the base is in etcd, which is unavailable. The settings are still watched, and the
                 stored ones come into force as soon as etcd is back. To wait for that, call this again.
 
         """
-        _run(self._starting(timeout))
+        _run(self._start_watch_steps(timeout))
 
     def _runner(self) -> Runner:
         return IN_THREAD
 
     def _follow(self, candidate: ConfigCandidate) -> None:
-        # The handlers of `on_error` are told why settings were refused.
+        # The handlers of `on_error` receive the reason why settings were refused.
         with suppress(EtcdError):
-            _run(self._deciding(candidate))
+            _run(self._accept_or_refuse(candidate))
 
 
 def _run(steps: Steps[R]) -> R:

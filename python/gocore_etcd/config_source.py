@@ -32,7 +32,7 @@ class DocumentSource(SourceBase):
         Raises:
             NotFoundError: nothing is stored. A Go program saves with two requests, and between them nothing is stored
                 either. So wait a second and load again before you act on this.
-            MalformedError: a value cannot be read. The text names its position, but not the value.
+            MalformedError: a value cannot be read. The message names its position, but not the value.
 
         """
         return run_sync(self._load(timeout))
@@ -45,7 +45,7 @@ class DocumentSource(SourceBase):
         message: str = "",
         timeout: Timeout = DEFAULT,
     ) -> int:
-        """Replace the whole document and return its new revision. Readers never see a part of it, or nothing.
+        """Replace the whole document and return its new revision. Readers never see a partial or missing document.
 
         Args:
             document: a Document, a dict, a dataclass or a pydantic model.
@@ -55,7 +55,7 @@ class DocumentSource(SourceBase):
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
-            ConflictError: somebody else has saved since ``if_revision``. Nothing has changed.
+            ConflictError: another client has saved since ``if_revision``. Nothing has changed.
             InvalidArgumentError: a value, which is named, would be different when it is loaded again.
             ResourceExhaustedError: the document is too large for etcd. Nothing has changed.
             DeadlineExceededError: etcd is unavailable. ``maybe_applied`` says whether the document may still be saved.
@@ -68,7 +68,7 @@ class DocumentSource(SourceBase):
     @overload
     def watch(self, handler: Callable[[ConfigChange], object]) -> Subscription: ...
     def watch(self, handler: Callable[[ConfigChange], object] | None = None) -> Watch[ConfigChange] | Subscription:
-        """Watch the document. The first change is its current state; then follows every change of the whole document.
+        """Watch the document: first its current state, then every change of the whole document.
 
         With a handler, this calls it with each :class:`ConfigChange` on a daemon thread, one at a time and in order.
         Exceptions are logged. Without a handler, it returns an iterator over the changes. The watch survives failures.
@@ -142,7 +142,7 @@ class ConfigSource(DocumentSource):
         Raises:
             NotFoundError: the version is unknown, was pruned, or is a deletion.
             MalformedError: it is damaged.
-            ConflictError: somebody else has saved during the call, or since ``if_revision``. Nothing has changed.
+            ConflictError: another client has saved during the call, or since ``if_revision``. Nothing has changed.
             DeadlineExceededError: etcd is unavailable. ``maybe_applied`` says whether the version may still be saved.
 
         """
@@ -210,7 +210,7 @@ class WithConfigSources(ClientBase):
             history_max_versions: how many versions are kept, from 2 to 1,000. By default the limit that the newest
                 version was recorded with, or else 100.
             history_max_bytes: the same for the size of all copies; 8 MiB. The newest two versions always stay.
-            timeout: the limit for each call that sets none, in seconds; by default the client's ``request_timeout``. A
+            timeout: the timeout of each call that sets none, in seconds; by default the client's ``request_timeout``. A
                 :class:`config.Manager` also waits that long for the source.
 
         """

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 class ServiceView(calls.ServiceViewBase):
     """A local list of a service's instances that is kept up to date in the background. Any thread may use it.
 
-    As a context manager it is closed at the end. It also ends when nobody refers to it any more.
+    As a context manager it is closed at the end. It also ends when it is no longer referenced.
     """
 
     def wait_synced(self, min_instances: int = 0, *, timeout: Timeout = DEFAULT) -> None:
@@ -30,11 +30,11 @@ class ServiceView(calls.ServiceViewBase):
 
         Args:
             min_instances: 0 only waits for the first read, even if there are no instances.
-            timeout: seconds; no limit by default. 0 only checks.
+            timeout: seconds; no timeout by default. 0 only checks.
 
         Raises:
-            DeadlineExceededError: this was not so within the limit.
-            PermissionDeniedError: and the like, while etcd denies access to the service. The view keeps trying.
+            DeadlineExceededError: the condition was not met within the timeout.
+            PermissionDeniedError: and similar errors, while etcd denies access to the service. The view keeps trying.
             ClosedError: the view or its client was closed.
 
         """
@@ -73,14 +73,14 @@ class WithDiscovery(ClientBase):
                 of the other.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
-        A service without instances is no error; the list is empty. An instance whose process has died is listed until
-        its TTL is over. Entries that cannot be read do not hide others; they are in the list's ``problems``.
+        A service without instances is not an error; the list is empty. An instance whose process has died is listed
+        until its TTL expires. Entries that cannot be read do not hide others; they are in the list's ``problems``.
 
         """
         return run_sync(calls.discover(self, name, timeout))
 
     def services(self, *, timeout: Timeout = DEFAULT) -> list[str]:
-        """Return the names of all services, sorted. This reads the entries of all services; it is for people and tools.
+        """Return the names of all services, sorted. This reads all their entries, so it is meant for tools.
 
         >>> with client.register(Descriptor("shop", "shop-1", "10.0.0.5:8080")):
         ...     "shop" in client.services()
@@ -118,7 +118,8 @@ class WithDiscovery(ClientBase):
         were lost (by a compaction while etcd was unavailable), the events are the differences between the last known
         and the current instances. Starting never waits.
 
-        If etcd denies access (PermissionDeniedError and the like), the iterator raises that once, and the watch keeps
+        If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
+        keeps
         trying: continue to iterate. For a handler it is logged.
 
         """
@@ -134,9 +135,9 @@ class WithDiscovery(ClientBase):
 
         Args:
             name: as in :meth:`discover`.
-            keep_last: when no instance is left in etcd, for how many seconds the view goes on showing the last ones.
-                For the day on which all instances lose etcd and go on working. Those that have left the list within
-                30 s before count as the last ones. As soon as one is registered again, the list is that of etcd.
+            keep_last: when no instance is left in etcd, for how many seconds the view keeps showing the last ones.
+                This covers an outage in which all instances lose etcd but keep working. Those that have left the list
+                within 30 s before count as the last ones. As soon as one is registered again, the list is that of etcd.
 
         Create one view per service that you call, and keep it: each view is a watch and a copy of the instances.
         Starting never waits.

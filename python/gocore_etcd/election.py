@@ -38,7 +38,7 @@ class Leadership(calls.LeadershipBase, Owned):
     """A leadership. It lives until it is resigned, lost, or no longer referenced. Any thread may use it.
 
     A leadership is reported as lost before the server can elect the next leader, under the conditions that
-    :class:`Lock` names. What is said there about :meth:`put` and :attr:`token` holds here too.
+    :class:`Lock` names. Its notes on :meth:`put` and :attr:`token` also apply here.
 
     As a context manager it resigns at the end. Entering a leadership that is no longer held raises LostError without
     running the body. Leaving one that was lost raises LostError after the body has run.
@@ -64,7 +64,7 @@ class Leadership(calls.LeadershipBase, Owned):
     def resign(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release the leadership, and the next candidate leads at once. A second call returns the first result.
 
-        The leadership counts as not held as soon as the call begins.
+        The leadership counts as not held as soon as the call starts.
 
         Raises:
             LostError: the leadership had been lost before.
@@ -99,17 +99,17 @@ class WithElections(ClientBase):
 
         Args:
             key: the name of the election, below the client's prefix; ``jobs`` and ``jobs/1`` are two elections.
-            identity: what observers see of this candidate once it leads. Any text that is not blank, contains no NUL
+            identity: what observers see of this candidate once it leads. Any string that is not blank, contains no NUL
                 and is at most 1 MiB long. It is not changed.
             ttl: how long after this process dies or loses its network the next candidate can lead, in seconds. 0 is the
                 default of 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
-            timeout: how long to wait for other leaders, in seconds; no limit by default. 0 means a single attempt,
+            timeout: how long to wait for other leaders, in seconds; no timeout by default. 0 means a single attempt,
                 which has the client's ``request_timeout`` and delays no other candidate. Each single request also has
                 that timeout. (To campaign without waiting, see :meth:`candidacy`.)
 
         Raises:
             InvalidArgumentError: for ``key``, ``identity`` or ``ttl``. Nothing was sent.
-            DeadlineExceededError: others led until the limit.
+            DeadlineExceededError: others led until the timeout.
             LostError: the session expired while waiting, and with it the place in the queue. Call again.
             UnavailableError: etcd is unavailable.
 
@@ -152,14 +152,14 @@ class WithElections(ClientBase):
 
         Raises, when called:
             InvalidArgumentError: for ``key``, ``identity`` or ``ttl``.
-            PermissionDeniedError: and other failures that do not pass by themselves.
+            PermissionDeniedError: and other permanent failures.
             ClosedError: the client was closed.
 
         """
 
         def decorate(work: Callable[Concatenate[Leadership, P], T | Again]) -> Callable[P, T]:
             if is_async(work):
-                raise TypeError("work that is async is for gocore_etcd.aio")
+                raise TypeError("async work needs gocore_etcd.aio")
 
             @functools.wraps(work)
             def run_work(*args: P.args, **kwargs: P.kwargs) -> T:
@@ -172,7 +172,7 @@ class WithElections(ClientBase):
         return decorate
 
     def leader(self, key: str, *, timeout: Timeout = DEFAULT) -> Leader | None:
-        """Return the current leader of a key, or None if nobody leads. The caller need not be a candidate.
+        """Return the current leader of a key, or None if there is no leader. The caller need not be a candidate.
 
         >>> client.leader("nobody/ever") is None
         True
@@ -194,7 +194,7 @@ class WithElections(ClientBase):
     def observe(
         self, key: str, handler: Callable[[Leader | None], object] | None = None
     ) -> Observation | calls.Observer:
-        """Observe who leads a key: first the current leader, then every change. None means that nobody leads.
+        """Observe who leads a key: first the current leader, then every change. None means that there is no leader.
 
         >>> with client.observe("reporter") as leaders:
         ...     next(leaders) is None
@@ -210,7 +210,7 @@ class WithElections(ClientBase):
                 or with the client.
 
         Leaders come in the order in which they led, despite any failure, and never one that is older than the last.
-        (After the cluster was restored from a backup, everything starts anew, including tokens.) A slow consumer may
+        (After the cluster was restored from a backup, everything starts over, including tokens.) A slow consumer may
         miss leaders that no longer lead. A proclamation is a change with the same token. Starting never waits.
 
         If a change cannot be reported, for example because the leader's identity is not UTF-8 (MalformedError), the

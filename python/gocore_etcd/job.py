@@ -58,7 +58,7 @@ class WithJobs(ClientBase):
         ...         print("working")
         working
 
-        While an earlier run or somebody else holds the lock ``name``, the call logs a warning and returns None. The
+        While an earlier run or another client holds the lock ``name``, the call logs a warning and returns None. The
         period stays unclaimed, so a later call can start it.
 
         Args:
@@ -66,7 +66,8 @@ class WithJobs(ClientBase):
             every: the job is due at each multiple of this period since 1970 in UTC, in seconds. The call is for the
                 last such time by this host's clock.
             due: instead of ``every``, the due time that the call is for: a datetime with a time zone, or seconds since
-                1970. All hosts must pass the same time, to the millisecond. The call does not wait for it.
+                1970. All hosts must pass the same time, to the millisecond. The call does not wait for it, and
+                refuses a time more than 24 hours ahead.
             ttl: the TTL of the run's lock, as in :meth:`lock`.
             retry: whether to start the period again if its last run has failed or was interrupted.
             timeout: how long the call may take, in seconds; at most the client's ``request_timeout``.

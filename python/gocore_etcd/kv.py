@@ -104,11 +104,11 @@ class Kv(KvBase):
         return run_sync(self._put_if_absent(key, value, lease, timeout))
 
     def wait_for(self, key: Key, timeout: Timeout = DEFAULT) -> KeyValue:
-        """Return a key as soon as it exists: at once, or when somebody writes it. Keep waiting during an outage.
+        """Return a key as soon as it exists: at once, or when it is written. Keep waiting during an outage.
 
         Args:
             key: the full key.
-            timeout: seconds; no limit by default. 0 is a single read.
+            timeout: seconds; no timeout by default. 0 is a single read.
 
         Raises:
             DeadlineExceededError: the key has not appeared in time.
@@ -270,8 +270,8 @@ class Kv(KvBase):
         consumer. Beyond that, only the newest change of each key is kept. If that is still too much, a new snapshot
         replaces the changes.
 
-        If etcd denies access (PermissionDeniedError and the like), the iterator raises that once, and the watch keeps
-        trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.
+        If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
+        keeps trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.
 
         """
         return deliver(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)

@@ -19,15 +19,15 @@ class KvView(KvViewBase):
     """A local copy of a range of keys that is kept up to date in the background. Any thread may use it.
 
     ``len(view)`` and ``key in view`` work. While etcd is unavailable, it keeps its last content. As a context manager
-    it is closed at the end. It also ends when nobody refers to it any more.
+    it is closed at the end. It also ends when it is no longer referenced.
     """
 
     def wait_synced(self, min_keys: int = 0, *, timeout: Timeout = DEFAULT) -> None:
         """Wait until the range was read and has at least ``min_keys`` keys. By default there is no ``timeout``.
 
         Raises:
-            DeadlineExceededError: this was not so within the timeout.
-            PermissionDeniedError: and the like, while etcd denies access to the range. The view keeps trying.
+            DeadlineExceededError: the condition was not met within the timeout.
+            PermissionDeniedError: and similar errors, while etcd denies access to the range. The view keeps trying.
             ClosedError: the view or its client was closed.
 
         """

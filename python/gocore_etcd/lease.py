@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class Lease(calls.LeaseBase, Losable):
     """A lease that is kept alive until it is released, lost, or no longer referenced. Any thread may use it.
 
-    It is lost when etcd could not be reached for the TTL, or when somebody revoked it. However it ends, its keys are
+    It is lost when etcd could not be reached for the TTL, or when it was revoked. However it ends, its keys are
     deleted.
 
     As a context manager it is released at the end. Entering a lease that has ended raises LostError without running the
@@ -63,7 +63,7 @@ class WithLeases(ClientBase):
             InvalidArgumentError: for ``ttl``, also if it is 0. Nothing was sent.
             DeadlineExceededError: etcd is unavailable.
 
-        Keep a reference to the result. When nobody refers to a lease any more, it is released, and its keys are
+        Keep a reference to the result. When a lease is no longer referenced, it is released, and its keys are
         deleted.
 
         """

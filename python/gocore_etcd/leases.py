@@ -49,7 +49,7 @@ class Leases(LeasesBase):
         return run_sync(self._grant(ttl, timeout))
 
     def renew(self, lease: Lease | int, *, timeout: Timeout = DEFAULT) -> float:
-        """Renew a lease, so that its whole TTL begins again, and return that TTL in seconds.
+        """Renew a lease, so that its whole TTL starts again, and return that TTL in seconds.
 
         Raises:
             NotFoundError: the lease does not exist (any more).

@@ -27,7 +27,7 @@ class Lock(calls.LockBase, Owned):
     """
 
     def unlock(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Release the lock. It counts as not held as soon as the call begins. A second call returns the first result.
+        """Release the lock. It counts as not held as soon as the call starts. A second call returns the first result.
 
         Raises:
             LostError: the lock had been lost before.
@@ -56,15 +56,15 @@ class WithLocks(ClientBase):
             ttl: how long after this process dies or loses its network the next contender can acquire the lock, in
                 seconds. 0 is the default of 30 s; anything else is rounded up to whole seconds, and what the server
                 grants counts.
-            timeout: how long to wait for other owners, in seconds; no limit by default, 0 for a single attempt. Each
+            timeout: how long to wait for other owners, in seconds; no timeout by default, 0 for a single attempt. Each
                 single request also has the client's ``request_timeout``.
             shared: hold the lock as a reader, together with any number of other readers. The plain lock is the writer,
-                and nobody passes a waiting writer.
+                and no contender overtakes a waiting writer.
             limit: hold the lock once fewer than this many others are ahead. If all use the same limit, there are never
                 more holders than that. 1 is the plain lock.
 
         Raises:
-            DeadlineExceededError: others held the lock until the limit.
+            DeadlineExceededError: others held the lock until the timeout.
             LostError: the session expired while waiting, and with it the place in the queue. Call again.
             UnavailableError: etcd is unavailable.
 

@@ -46,14 +46,14 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     from ._errors import EtcdError  # noqa: PLC0415
     from ._internal.shared import lifetime  # noqa: PLC0415
     from ._internal.shared.call import Call, nothing, run_sync  # noqa: PLC0415
-    from ._time import DEFAULT_LIMIT  # noqa: PLC0415
+    from ._time import DEFAULT_TIMEOUT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
     clients: list[Any] = lifetime.open_clients()
     for client in clients:
         if any(port in endpoint for port in ports for endpoint in client._settings.endpoints):  # noqa: SLF001
             while client._kept:  # noqa: SLF001
-                release = partial(client._kept.popitem()[0].release, DEFAULT_LIMIT)  # noqa: SLF001
+                release = partial(client._kept.popitem()[0].release, DEFAULT_TIMEOUT)  # noqa: SLF001
                 with suppress(EtcdError):
                     run_sync(Call("registration.deregister", release, nothing, cancels=False))
 

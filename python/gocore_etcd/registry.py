@@ -56,7 +56,7 @@ class Registration(calls.RegistrationBase, Releasable):
         run_sync(self._update(address, metadata, timeout))
 
     def pause(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Take the instance out of the lists of others, and keep the registration. :meth:`resume` puts it back.
+        """Remove the instance from discovery, and keep the registration. :meth:`resume` puts it back.
 
         For draining before a shutdown, or while the program cannot serve. An :meth:`update` meanwhile is kept for
         later. Deregistering and closing work as always.
@@ -73,7 +73,7 @@ class Registration(calls.RegistrationBase, Releasable):
         run_sync(self._pause(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
-        """End the effect of :meth:`pause`. While the health check fails, the instance stays out of the lists.
+        """End the effect of :meth:`pause`. While the health check fails, the instance stays undiscoverable.
 
         Args:
             timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
@@ -150,7 +150,7 @@ class WithRegistry(ClientBase):
         """
         health = lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
-            raise TypeError("check must be a plain function: one that is async is for gocore_etcd.aio")
+            raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
         start = partial(health.start, self, IN_THREAD)
         return keep(
             run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))

@@ -25,8 +25,8 @@ E = TypeVar("E")
 class Watch(WatchBase[E]):
     """An iterator over updates. As a context manager it is closed at the end.
 
-    Iterating waits for the next update without limit, even while etcd is unavailable. Errors that do not pass by
-    themselves, such as a missing permission, are raised once; the watch continues, so iterate again. The iteration ends
+    Iterating waits for the next update without a timeout, even while etcd is unavailable. Permanent
+    errors, such as a missing permission, are raised once; the watch continues, so iterate again. The iteration ends
     when any thread closes the watch, and raises ClosedError when the client was closed. If threads share a watch, each
     update goes to one of them.
 
@@ -34,19 +34,19 @@ class Watch(WatchBase[E]):
     by that in a ``for`` loop or in :meth:`next`. (The built-in ``next(watch)`` can lose one, if the signal comes after
     it has the update and before it returns.)
 
-    The watch also ends when nobody refers to it any more.
+    The watch also ends when it is no longer referenced.
     """
 
     def next(self, *, timeout: Timeout = DEFAULT) -> E:
         """Wait for the next update.
 
         Args:
-            timeout: seconds; no limit by default. 0 only checks.
+            timeout: seconds; no timeout by default. 0 only checks.
 
         Raises:
-            DeadlineExceededError: there was no update within the limit.
+            DeadlineExceededError: there was no update within the timeout.
             ClosedError: the watch or its client was closed.
-            PermissionDeniedError: and other errors that do not pass by themselves. They are raised once, and the watch
+            PermissionDeniedError: and other permanent errors. They are raised once, and the watch
                 keeps trying.
 
         """

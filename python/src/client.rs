@@ -13,7 +13,7 @@ use pyo3::pybacked::PyBackedBytes;
 use pyo3::types::PyDict;
 
 use crate::config::document;
-use crate::shared::call::{Call, DEFAULT_LIMIT, enter, limit_of};
+use crate::shared::call::{Call, DEFAULT_TIMEOUT, enter, timeout_of};
 use crate::shared::operation::Operation;
 
 /// What all handles of a client share.
@@ -169,7 +169,7 @@ impl From<Settings> for ClientConfig {
     }
 }
 
-/// Starts connecting; the answer is a `Client`.
+/// Starts connecting; the result is a `Client`.
 #[pyfunction]
 pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Operation> {
     let op = "client.connect";
@@ -177,23 +177,23 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
         let runtime = Runtime::shared(op)?;
         let connecting = runtime.clone().connect(settings.into());
         let running = runtime.clone();
-        Ok(Operation::prepare(&runtime, Call::read(op, DEFAULT_LIMIT), connecting, |py, client| {
+        Ok(Operation::prepare(&runtime, Call::read(op, DEFAULT_TIMEOUT), connecting, |py, client| {
             Client(ForkGuarded::new(Arc::new(Connection { client, runtime: running }))).into_py_any(py)
         }))
     })
 }
 
-/// Starts closing; the answer is None. If the limit passes first, closing continues in the background.
+/// Starts closing; the result is None. If the timeout expires first, closing continues in the background.
 #[pyfunction]
-pub(crate) fn client_close(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "client.close";
-    let limit = limit_of(limit);
-    // The core applies the limit itself, so that the error says what it means.
+    let limit = timeout_of(timeout_ns);
+    // The core applies the timeout itself, so that the error says what it means.
     let close = move |client: CoreClient| async move {
         match limit {
             Limit::After(limit) => client.close_within(limit).await,
             Limit::Default | Limit::Never => client.close().await,
         }
     };
-    enter(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.going_on()))
+    enter(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
 }

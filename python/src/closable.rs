@@ -60,7 +60,7 @@ impl<V: Clone> Closable<V> {
         }
     }
 
-    /// Starts a wait that also ends when the view is closed; the answer is None.
+    /// Starts a wait that also ends when the view is closed; the result is None.
     pub(crate) fn wait<F: Future<Output = Result<()>> + Send + 'static>(
         &self,
         py: Python<'_>,

@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
-/// Starts a request. The limit applies to the request itself, because a status is returned also at the timeout.
+/// Starts a request. The timeout applies to the request itself, because a status is returned also at the timeout.
 fn begin<T, F>(
     py: Python<'_>,
     client: &Client,
@@ -34,30 +34,30 @@ fn member_fields(member: Member) -> (u64, String, Vec<String>, Vec<String>, bool
     (member.id, member.name, member.client_urls, member.peer_urls, member.is_learner)
 }
 
-/// Starts listing the members; the answer has the fields of each.
+/// Starts listing the members; the result has the fields of each.
 #[pyfunction]
-pub(crate) fn cluster_members(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
-    begin(py, client, Call::read("cluster.members", limit), |cluster| async move {
+pub(crate) fn cluster_members(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
+    begin(py, client, Call::read("cluster.members", timeout_ns), |cluster| async move {
         Ok(cluster.members().await?.into_iter().map(member_fields).collect::<Vec<_>>())
     })
 }
 
-/// Starts asking the members for their status; the answer has the fields of `gocore_etcd.MemberStatus` for each.
+/// Starts asking the members for their status; the result has the fields of `gocore_etcd.MemberStatus` for each.
 #[pyfunction]
-pub(crate) fn cluster_status(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn cluster_status(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let fields = |it: MemberStatus| {
         let member = member_fields(it.member);
         (member, it.error, it.version, it.is_leader, it.leader, it.revision, it.db_size, it.db_size_in_use, it.alarms)
     };
-    begin(py, client, Call::read("cluster.status", limit), |cluster| async move {
+    begin(py, client, Call::read("cluster.status", timeout_ns), |cluster| async move {
         Ok(cluster.status().await?.into_iter().map(fields).collect::<Vec<_>>())
     })
 }
 
 /// Starts reading the current revision.
 #[pyfunction]
-pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
-    begin(py, client, Call::read("cluster.revision", limit), |cluster| async move { cluster.revision().await })
+pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
+    begin(py, client, Call::read("cluster.revision", timeout_ns), |cluster| async move { cluster.revision().await })
 }
 
 /// Starts a compaction.
@@ -65,23 +65,28 @@ pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, limit: Option<i6
 pub(crate) fn cluster_compact(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     revision: i64,
 ) -> PyResult<Operation> {
-    begin(py, client, Call::write("cluster.compact", limit), |cluster| async move { cluster.compact(revision).await })
+    begin(
+        py,
+        client,
+        Call::write("cluster.compact", timeout_ns),
+        |cluster| async move { cluster.compact(revision).await },
+    )
 }
 
-/// Starts a raw call; the answer is the encoded response. The limit applies to the request itself, which knows whether it
-/// may have been applied when it times out.
+/// Starts a raw call; the result is the encoded response. The timeout applies to the request itself, which knows
+/// whether it may have been applied when it times out.
 #[pyfunction]
 pub(crate) fn client_raw_call(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     method: String,
     request: &[u8],
 ) -> PyResult<Operation> {
-    let (call, request) = (Call::write("client.raw_call", limit), request.to_vec());
+    let (call, request) = (Call::write("client.raw_call", timeout_ns), request.to_vec());
     let timeout = call.limit.for_request();
     let send = |client: CoreClient| {
         Box::pin(async move {

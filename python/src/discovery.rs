@@ -13,24 +13,24 @@ use crate::shared::error::exception;
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
-/// Starts listing the instances of a service; the answer is (instances, revision, [(key, exception)]).
+/// Starts listing the instances of a service; the result is (instances, revision, [(key, exception)]).
 #[pyfunction]
 pub(crate) fn discovery_discover(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     name: String,
 ) -> PyResult<Operation> {
     let op = "discovery.discover";
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     enter(py, op, || client.begin(call, |client| async move { client.discover(&name).await }, instances))
 }
 
-/// Starts listing the names of all services; the answer is a list.
+/// Starts listing the names of all services; the result is a list.
 #[pyfunction]
-pub(crate) fn discovery_services(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn discovery_services(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "discovery.services";
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     let services = |client: CoreClient| async move { client.services().await };
     enter(py, op, || client.begin(call, services, |py, names| names.into_py_any(py)))
 }

@@ -13,22 +13,22 @@ use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::election::leadership::Leadership;
-use crate::shared::call::{Call, DEFAULT_LIMIT, enter};
+use crate::shared::call::{Call, DEFAULT_TIMEOUT, enter};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
-/// Starts campaigning; the answer is a `Leadership`.
+/// Starts campaigning; the result is a `Leadership`.
 #[pyfunction]
 pub(crate) fn election_campaign(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &str,
     identity: String,
     ttl: u64,
 ) -> PyResult<Operation> {
     let op = "election.campaign";
-    let call = Call::read(op, limit).with_key(key.as_bytes());
+    let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
@@ -37,7 +37,7 @@ pub(crate) fn election_campaign(
     })
 }
 
-/// Starts campaigning if there is no other candidate; the answer is a `Leadership`, or None.
+/// Starts campaigning if there is no other candidate; the result is a `Leadership`, or None.
 #[pyfunction]
 pub(crate) fn election_try_campaign(
     py: Python<'_>,
@@ -47,7 +47,7 @@ pub(crate) fn election_try_campaign(
     ttl: u64,
 ) -> PyResult<Operation> {
     let op = "election.campaign";
-    let call = Call::read(op, DEFAULT_LIMIT).with_key(key.as_bytes());
+    let call = Call::read(op, DEFAULT_TIMEOUT).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
@@ -58,16 +58,21 @@ pub(crate) fn election_try_campaign(
     })
 }
 
-/// Starts reading who leads; the answer is (identity, token, revision), or None.
+/// Starts reading who leads; the result is (identity, token, revision), or None.
 #[pyfunction]
-pub(crate) fn election_leader(py: Python<'_>, client: &Client, limit: Option<i64>, key: &str) -> PyResult<Operation> {
+pub(crate) fn election_leader(
+    py: Python<'_>,
+    client: &Client,
+    timeout_ns: Option<i64>,
+    key: &str,
+) -> PyResult<Operation> {
     let op = "election.leader";
-    let call = Call::read(op, limit).with_key(key.as_bytes());
+    let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let key = key.to_owned();
     enter(py, op, || client.begin(call, |client| async move { client.leader(&key).await }, leader))
 }
 
-/// Starts observing an election. It yields values like the answer of `election_leader`.
+/// Starts observing an election. It yields values like the result of `election_leader`.
 #[pyfunction]
 pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> PyResult<EventStream> {
     let op = "election.observe";

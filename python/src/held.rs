@@ -50,7 +50,7 @@ impl<T> Releasable<T> {
         Ok(&self.0.get(op)?.connection)
     }
 
-    /// Starts an operation on the held object. By default, only the time limits of its requests apply. Errors without a
+    /// Starts an operation on the held object. By default, only the timeouts of its requests apply. Errors without a
     /// key get the object's key.
     pub(crate) fn begin<R, F>(
         &self,
@@ -67,13 +67,13 @@ impl<T> Releasable<T> {
         Ok(Operation::prepare(&connection.runtime, call, work(held.clone()), convert))
     }
 
-    /// Starts releasing it; the answer is None.
+    /// Starts releasing it; the result is None.
     pub(crate) fn release<F: Future<Output = Result<()>> + Send + 'static>(
         &self,
         py: Python<'_>,
         call: Call<'_>,
         release: impl FnOnce(Arc<T>) -> F,
     ) -> PyResult<Operation> {
-        enter(py, call.op, || Ok(self.begin(call, release, |py, ()| Ok(py.None()))?.going_on()))
+        enter(py, call.op, || Ok(self.begin(call, release, |py, ()| Ok(py.None()))?.detached()))
     }
 }

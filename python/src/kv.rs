@@ -17,7 +17,6 @@ use pyo3::types::PyList;
 
 use crate::client::Client;
 use crate::held::methods::Guard;
-use crate::kv::values;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
@@ -165,7 +164,7 @@ fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
     }
 }
 
-/// Starts a request. The limit applies to the request itself, which knows whether it may have been applied when it
+/// Starts a request. The timeout applies to the request itself, which knows whether it may have been applied when it
 /// times out.
 pub(crate) fn begin<T, F>(
     client: &Client,
@@ -190,18 +189,18 @@ where
     client.begin(call, request, convert)
 }
 
-/// Starts reading a key; the answer is a `KeyValue`, or None.
+/// Starts reading a key; the result is a `KeyValue`, or None.
 #[pyfunction]
 pub(crate) fn kv_get(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &[u8],
     revision: i64,
     serializable: bool,
 ) -> PyResult<Operation> {
     let op = "kv.get";
-    let call = Call::read(op, limit).with_key(key);
+    let call = Call::read(op, timeout_ns).with_key(key);
     let wanted = key.to_vec();
     enter(py, op, || {
         begin(
@@ -220,17 +219,17 @@ pub(crate) fn kv_get(
     })
 }
 
-/// Starts reading a range; the answer is (keys and values, count, more, revision).
+/// Starts reading a range; the result is (keys and values, count, more, revision).
 #[pyfunction]
 pub(crate) fn kv_list(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     wanted: RangeArgument,
 ) -> PyResult<Operation> {
     let op = "kv.list";
     let first = wanted.first.to_vec();
-    let call = Call::read(op, limit).with_key(&first);
+    let call = Call::read(op, timeout_ns).with_key(&first);
     enter(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.list(range).await }, listed)
@@ -242,18 +241,18 @@ pub(crate) fn listed(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
     (key_values(py, kvs)?, count, more, revision).into_py_any(py)
 }
 
-/// Starts a put; the answer is its revision.
+/// Starts a put; the result is its revision.
 #[pyfunction]
 pub(crate) fn kv_put(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &[u8],
     value: &[u8],
     lease: i64,
 ) -> PyResult<Operation> {
     let op = "kv.put";
-    let call = Call::write(op, limit).with_key(key);
+    let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
     enter(py, op, || {
         begin(
@@ -265,25 +264,25 @@ pub(crate) fn kv_put(
     })
 }
 
-/// Starts a put unless the key exists; the answer is its revision, or None.
+/// Starts a put unless the key exists; the result is its revision, or None.
 #[pyfunction]
 pub(crate) fn kv_put_if_absent(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &[u8],
     value: &[u8],
     lease: i64,
 ) -> PyResult<Operation> {
-    let (call, key, value) = (Call::write("kv.put_if_absent", limit).with_key(key), key.to_vec(), value.to_vec());
+    let (call, key, value) = (Call::write("kv.put_if_absent", timeout_ns).with_key(key), key.to_vec(), value.to_vec());
     let put = |kv: Kv| async move { kv.put_if_absent(key, value, lease).await };
     enter(py, call.op, || begin(client, call, put, |py, revision| revision.into_py_any(py)))
 }
 
-/// Starts waiting until a key exists; the answer is its `KeyValue`.
+/// Starts waiting until a key exists; the result is its `KeyValue`.
 #[pyfunction]
-pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, limit: Option<i64>, key: &[u8]) -> PyResult<Operation> {
-    let (call, key) = (Call::read("kv.wait_for", limit).with_key(key), key.to_vec());
+pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, key: &[u8]) -> PyResult<Operation> {
+    let (call, key) = (Call::read("kv.wait_for", timeout_ns).with_key(key), key.to_vec());
     let timeout = match call.limit {
         Limit::After(timeout) => timeout,
         Limit::Default | Limit::Never => Duration::MAX,
@@ -293,18 +292,18 @@ pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, limit: Option<i64>, k
     enter(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
 }
 
-/// Starts a put; the answer is (its revision, the previous `KeyValue` or None).
+/// Starts a put; the result is (its revision, the previous `KeyValue` or None).
 #[pyfunction]
 pub(crate) fn kv_put_with_prev(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &[u8],
     value: &[u8],
     lease: i64,
 ) -> PyResult<Operation> {
     let op = "kv.put_with_prev";
-    let call = Call::write(op, limit).with_key(key);
+    let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
     enter(py, op, || {
         begin(
@@ -319,53 +318,53 @@ pub(crate) fn kv_put_with_prev(
     })
 }
 
-/// Starts deleting a range; the answer is that of [`kv_list`] for the deleted keys, with the revision of the deletion.
+/// Starts deleting a range; the result is that of [`kv_list`] for the deleted keys, with the revision of the deletion.
 #[pyfunction]
 pub(crate) fn kv_delete_with_prev(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     wanted: RangeArgument,
 ) -> PyResult<Operation> {
     let op = "kv.delete_with_prev";
     let first = wanted.first.to_vec();
-    let call = Call::write(op, limit).with_key(&first);
+    let call = Call::write(op, timeout_ns).with_key(&first);
     enter(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.delete_with_prev(range).await }, listed)
     })
 }
 
-/// Starts deleting a range; the answer is the number of keys deleted.
+/// Starts deleting a range; the result is the number of keys deleted.
 #[pyfunction]
 pub(crate) fn kv_delete(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     wanted: RangeArgument,
 ) -> PyResult<Operation> {
     let op = "kv.delete";
     let first = wanted.first.to_vec();
-    let call = Call::write(op, limit).with_key(&first);
+    let call = Call::write(op, timeout_ns).with_key(&first);
     enter(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.delete(range).await }, |py, count| count.into_py_any(py))
     })
 }
 
-/// Starts a transaction; the answer is (succeeded, revision, results). A result is None for a put, a list for a read, a
+/// Starts a transaction; the result is (succeeded, revision, results). A result is None for a put, a list for a read, a
 /// number for a delete, and a tuple of this form for a transaction.
 #[pyfunction]
 pub(crate) fn kv_txn(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     transaction: &Bound<'_, PyAny>,
     guards: Vec<PyRef<'_, Guard>>,
 ) -> PyResult<Operation> {
     let op = "kv.commit";
     let planned = plan(op, &transaction.extract()?, 0)?;
-    let call = Call::write(op, limit);
+    let call = Call::write(op, timeout_ns);
     enter(py, op, || {
         let txn = guards.iter().fold(planned?, |txn, guard| txn.guarded_by(guard.0.clone()));
         begin(client, call, |kv| async move { kv.commit(txn).await }, txn_result)

@@ -26,14 +26,14 @@ losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
     }
 } }
 
-/// Starts granting a lease; the answer is a `Lease`.
+/// Starts granting a lease; the result is a `Lease`.
 #[pyfunction]
-pub(crate) fn lease_grant(py: Python<'_>, client: &Client, limit: Option<i64>, ttl: u64) -> PyResult<Operation> {
+pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "lease.grant";
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
         let grant = |client: CoreClient| async move { client.lease(Duration::from_nanos(ttl)).await };
-        client.begin(Call::read(op, limit), grant, |py, lease| {
+        client.begin(Call::read(op, timeout_ns), grant, |py, lease| {
             Lease(Releasable::new(owner, "", Arc::new(lease))).into_py_any(py)
         })
     })

@@ -54,7 +54,7 @@ mod _native {
     #[pymodule_export]
     use crate::discovery::{discovery_discover, discovery_services, discovery_watch};
     #[pymodule_export]
-    use crate::election::candidacy::{Candidacy, candidacy_news, election_candidacy};
+    use crate::election::candidacy::{Candidacy, candidacy_states, election_candidacy};
     #[pymodule_export]
     use crate::election::leadership::{Leadership, leadership_leader, leadership_observe, leadership_proclaim};
     #[pymodule_export]

@@ -29,18 +29,18 @@ impl Lock {
 
 owned_methods! { Lock, "lock", is_held, unlock as "lock.unlock", {} }
 
-/// Starts waiting for a lock; the answer is a `Lock`. `sharing` is (shared, limit).
+/// Starts waiting for a lock; the result is a `Lock`. `sharing` is (shared, limit).
 #[pyfunction]
 pub(crate) fn lock_acquire(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &str,
     ttl: u64,
     sharing: (bool, Option<u32>),
 ) -> PyResult<Operation> {
     let op = "lock.acquire";
-    let call = Call::read(op, limit).with_key(key.as_bytes());
+    let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     enter(py, op, || {
@@ -50,18 +50,18 @@ pub(crate) fn lock_acquire(
     })
 }
 
-/// Starts trying to acquire a lock; the answer is a `Lock`, or None if it would have to wait.
+/// Starts trying to acquire a lock; the result is a `Lock`, or None if it would have to wait.
 #[pyfunction]
 pub(crate) fn lock_try_acquire(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &str,
     ttl: u64,
     sharing: (bool, Option<u32>),
 ) -> PyResult<Operation> {
     let op = "lock.try_acquire";
-    let call = Call::read(op, limit).with_key(key.as_bytes());
+    let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     enter(py, op, || {
@@ -71,11 +71,16 @@ pub(crate) fn lock_try_acquire(
     })
 }
 
-/// Starts listing the contenders of a lock or election; the answer is a list with the fields of each `Contender`.
+/// Starts listing the contenders of a lock or election; the result is a list with the fields of each `Contender`.
 #[pyfunction]
-pub(crate) fn contenders_list(py: Python<'_>, client: &Client, limit: Option<i64>, name: &str) -> PyResult<Operation> {
+pub(crate) fn contenders_list(
+    py: Python<'_>,
+    client: &Client,
+    timeout_ns: Option<i64>,
+    name: &str,
+) -> PyResult<Operation> {
     let op = "contenders.list";
-    let (call, name) = (Call::read(op, limit).with_key(name.as_bytes()), name.to_owned());
+    let (call, name) = (Call::read(op, timeout_ns).with_key(name.as_bytes()), name.to_owned());
     let fields = |contender: Contender| {
         let Contender { kind, holds, shared, limit, identity, token, lease, host, program, pid, since, .. } = contender;
         let kind = if kind == ContenderKind::Election { "election" } else { "lock" };

@@ -16,12 +16,12 @@ use crate::client::{Client, Connection};
 use crate::held::Releasable;
 use crate::registry::descriptor::{DescriptorArgument, descriptor};
 use crate::registry::health_check::HealthCheck;
-use crate::shared::call::{Call, enter, limit_of};
+use crate::shared::call::{Call, enter, timeout_of};
 use crate::shared::error::{raise, unknown};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
-/// Defines the methods that registrations and publications share. `$op` begins the names of their operations.
+/// Defines the methods that registrations and publications share. `$op` is the prefix of the names of their operations.
 macro_rules! published_methods {
     ($class:ident, $op:literal, $begun_pause:ident, $release:ident, { $($own:tt)* }) => {
         #[pymethods]
@@ -39,7 +39,7 @@ macro_rules! published_methods {
                 crate::registry::state(py, enter(py, op, || Ok(self.0.get(op)?.state()))?)
             }
 
-            /// The name of the present state, then of each new one. The stream does not keep the key in etcd.
+            /// The name of the current state, then of each new one. The stream does not keep the key in etcd.
             fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
                 let op = concat!($op, ".on_state");
                 enter(py, op, || {
@@ -50,15 +50,15 @@ macro_rules! published_methods {
                 })
             }
 
-            /// Starts pausing or resuming; the answer is None.
-            fn pause(&self, py: Python<'_>, limit: Option<i64>, is_paused: bool) -> PyResult<Operation> {
-                let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, limit);
+            /// Starts pausing or resuming; the result is None.
+            fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
+                let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
                 enter(py, call.op, || self.0.begin(call, |held| $begun_pause(&held, is_paused), |py, ()| Ok(py.None())))
             }
 
-            /// Starts removing the key; the answer is None.
-            fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
-                let call = Call::write(concat!($op, ".", stringify!($release)), limit);
+            /// Starts removing the key; the result is None.
+            fn release(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+                let call = Call::write(concat!($op, ".", stringify!($release)), timeout_ns);
                 self.0.release(py, call, |held| async move { held.$release().await })
             }
 
@@ -93,12 +93,12 @@ published_methods! { Registration, "registration", begun_pause, deregister, {
     }
 } }
 
-/// Starts registering an instance; the answer is a `Registration`.
+/// Starts registering an instance; the result is a `Registration`.
 #[pyfunction]
 pub(crate) fn registry_register(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     info: DescriptorArgument,
     ttl: u64,
     flags: (bool, bool),
@@ -107,8 +107,8 @@ pub(crate) fn registry_register(
     let (op, (exclusive, background)) = ("registry.register", flags);
     enter(py, op, || {
         let owner = client.connection(op)?.clone();
-        // The core applies the limit itself. If it passes, the error tells what has prevented the registration.
-        let options = RegisterOptions { exclusive, timeout: limit_of(limit).for_request() };
+        // The core applies the timeout itself. If it expires, the error reports what has prevented the registration.
+        let options = RegisterOptions { exclusive, timeout: timeout_of(timeout_ns).for_request() };
         let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
         let work = checked_register(&owner.client, info.into(), ttl, options, background, check)?;
         let call = Call { op, key: b"", writes: true, limit: Limit::Never };
@@ -116,19 +116,19 @@ pub(crate) fn registry_register(
     })
 }
 
-/// Starts changing the address, the metadata or both; the answer is None.
+/// Starts changing the address, the metadata or both; the result is None.
 #[pyfunction]
 pub(crate) fn registration_update(
     py: Python<'_>,
     registration: &Registration,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     address: Option<String>,
     metadata: Option<BTreeMap<String, String>>,
 ) -> PyResult<Operation> {
     let op = "registration.update";
     let update = DescriptorUpdate { address, metadata };
     let update = |registration: Arc<CoreRegistration>| async move { registration.update(update).await };
-    let call = Call::write(op, limit);
+    let call = Call::write(op, timeout_ns);
     enter(py, op, || registration.0.begin(call, update, |py, ()| Ok(py.None())))
 }
 

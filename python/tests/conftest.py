@@ -13,11 +13,11 @@ import pytest
 import gocore_etcd
 from gocore_etcd import aio
 from support.app_settings import Place, Settings
-from support.async_adapter import Driver
+from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script
 
 # A shell that runs pytest in the background makes it and its child processes ignore SIGINT. Then the tests of Ctrl-C
-# would wait for ever.
+# would wait forever.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 SOON = 60.0
@@ -42,8 +42,8 @@ def api(request):
     if getattr(request, "param", "blocking") == "blocking":
         yield gocore_etcd
     else:
-        with Driver() as driver:
-            yield driver.driven(aio)
+        with LoopThread() as loop_thread:
+            yield loop_thread.blocking(aio)
 
 
 @pytest.fixture
@@ -63,12 +63,12 @@ def other(endpoint, prefix):
 def run(endpoint, prefix):
     """Run a test's coroutine in a new event loop, with a new client."""
 
-    def run(story, *args):
-        async def told():
+    def run(scenario, *args):
+        async def with_client():
             async with aio.Client(endpoint, prefix=prefix) as client:
-                return await asyncio.wait_for(story(client, *args), 300)
+                return await asyncio.wait_for(scenario(client, *args), 300)
 
-        return asyncio.run(told())
+        return asyncio.run(with_client())
 
     return run
 

@@ -8,10 +8,10 @@ from gocore_etcd import _native
 from gocore_etcd._errors import ClosedError, WrongContextError
 from gocore_etcd._internal.shared import dispatch, lifetime
 from gocore_etcd._internal.shared import lazy as _lazy
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.block_exit import Outage
 from gocore_etcd._internal.shared.call import Call, same
-from gocore_etcd._time import DEFAULT, DEFAULT_LIMIT, limit
+from gocore_etcd._time import DEFAULT, DEFAULT_TIMEOUT, limit
 
 if TYPE_CHECKING:
     import os
@@ -77,7 +77,7 @@ class ClientBase:
 
     def key(self, *parts: str) -> str:
         """Build a key below the prefix. Slashes around each part are trimmed, and empty parts are skipped."""
-        return self._connected("client.key").key([text("client.key", "parts", part) for part in parts])
+        return self._connected("client.key").key([string("client.key", "parts", part) for part in parts])
 
     def below(self, *parts: str) -> Range:
         """Return the range of all keys below the key that :meth:`key` builds, without that key itself.
@@ -125,7 +125,7 @@ class ClientBase:
         if self._handle is None or self._closed or self._process is not dispatch.process():
             return
         shown = None if self._closing else repr(self)
-        lifetime.close_behind(self)
+        lifetime.close_in_background(self)
         if shown is not None:
             lifetime.warn_unclosed(self, shown)
 
@@ -167,12 +167,12 @@ class ClientBase:
         return Call("client.close", start, self._mark_closed, cancels=False)
 
     def _mark_closed(self, _answer: None = None) -> None:
-        # Set only here, so that the end of the program waits for a close that was interrupted.
+        # Set only here, so that program exit waits for a close that was interrupted.
         self._closed = True
         self._kept.clear()
         lifetime.remove_client(self)
 
     def _begin_close(self) -> _native.Operation:
-        operation = _native.client_close(self._connected("client.close"), DEFAULT_LIMIT)
+        operation = _native.client_close(self._connected("client.close"), DEFAULT_TIMEOUT)
         self._closing = True
         return operation

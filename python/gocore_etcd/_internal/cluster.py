@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, nothing, same
-from gocore_etcd._time import Timeout, request_limit
+from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._cluster import Member, MemberStatus
@@ -25,22 +25,22 @@ class ClusterBase:
 
     def _members(self, timeout: Timeout) -> Call[list[Member]]:
         op, native = "cluster.members", self._native
-        limit = request_limit(op, timeout)
+        limit = request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.cluster_members(native, limit), _read_members)
 
     def _status(self, timeout: Timeout) -> Call[list[MemberStatus]]:
         op, native = "cluster.status", self._native
-        limit = request_limit(op, timeout)
+        limit = request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.cluster_status(native, limit), _read_status)
 
     def _revision(self, timeout: Timeout) -> Call[int]:
         op, native = "cluster.revision", self._native
-        limit = request_limit(op, timeout)
+        limit = request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.cluster_revision(native, limit), same)
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
-        limit, number = request_limit(op, timeout), lazy.txn.revision_number(op, "revision", revision)
+        limit, number = request_timeout_ns(op, timeout), lazy.txn.revision_number(op, "revision", revision)
         return Call(op, lambda: _native.cluster_compact(native, limit, number), nothing)
 
 
@@ -49,8 +49,8 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
     op = "client.raw_call"
     if not isinstance(request, bytes | bytearray | memoryview):
         raise TypeError(f"request must be bytes, not {type(request).__name__}")
-    native, limit = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
-    name, message = text(op, "method", method), bytes(request)
+    native, limit = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    name, message = string(op, "method", method), bytes(request)
     return Call(op, lambda: _native.client_raw_call(native, limit, name, message), same)
 
 

@@ -32,9 +32,9 @@ class Candidacy(CandidacyBase, Releasable):
         self, client: ClientBase, native: _native.Candidacy, handler: Callable[[CandidacyState], object] | None
     ) -> None:
         super().__init__(client, native)
-        self._watch = Watch(self._news())
+        self._watch = Watch(self._state_events())
         if handler is not None:
-            Subscription(self._news(), handler, self._runner()).begin()
+            Subscription(self._state_events(), handler, self._runner()).begin()
 
     @property
     def leadership(self) -> Leadership | None:
@@ -47,7 +47,7 @@ class Candidacy(CandidacyBase, Releasable):
         return await self._watch.next(timeout=timeout)
 
     async def resign(self, *, timeout: Timeout = DEFAULT) -> None:
-        """End the candidacy, as :meth:`gocore_etcd.Candidacy.resign`. If cancelled, this continues by itself."""
+        """End the candidacy, as :meth:`gocore_etcd.Candidacy.resign`. A cancellation does not stop it."""
         await run_async(self._release(timeout))
 
     def __aiter__(self) -> Self:
@@ -68,12 +68,12 @@ class WithCandidacies(ClientBase):
     ) -> Candidacy:
         """Campaign in the background, as :meth:`gocore_etcd.Client.candidacy`. Not a coroutine.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.candidacy("scheduler", "me", ttl=10) as candidacy:
         ...         async for state in candidacy:
         ...             if isinstance(state, Leading):
         ...                 return candidacy.leadership.identity
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         'me'
 
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next state. It is no longer

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.block_exit import Leaving
+from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
@@ -52,14 +52,14 @@ class Client(
 ):
     """A client of an etcd cluster for asyncio, as :class:`gocore_etcd.Client`. ``await`` or ``async with`` connects it.
 
-    >>> async def story():
+    >>> async def main():
     ...     client = await Client(endpoint)
     ...     async with client.lock("jobs/cleanup", ttl=10) as lock:
     ...         revision = await lock.put(client.key("cleanup", "last-run"), b"now")
     ...     found = await client.kv.get(client.key("cleanup", "last-run"))
     ...     await client.close()
     ...     return found.value
-    >>> asyncio.run(story())
+    >>> asyncio.run(main())
     b'now'
 
     The arguments and errors are those of :class:`gocore_etcd.Client`.
@@ -79,14 +79,14 @@ class Client(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_inherited():
-            with Leaving(self._outage, error) as timeout:
+            with BlockExit(self._outage, error) as timeout:
                 await self._close(timeout)
 
     async def close(self, *, timeout: Timeout = DEFAULT) -> None:  # type: ignore[override]
         """Release everything and close the client, as :meth:`gocore_etcd.Client.close`.
 
-        If cancelled, closing continues in the background. Another call waits for it, and so does the end of the
-        program.
+        If cancelled, closing continues in the background. Another call waits for it, and so does program
+        exit.
         """
         await self._close(timeout)
 
@@ -105,7 +105,7 @@ class Client(
     if not TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> Any:
-            # A task calls these two methods of its coroutine. They are no methods for users, so `dir` does not list
+            # A task calls these two methods of its coroutine. They are not meant for users, so `dir` does not list
             # them.
             if name in {"send", "throw"}:
                 return partial(self._step, name)

@@ -37,12 +37,12 @@ class Manager(ManagerBase[T]):
     """A program's settings, as :class:`gocore_etcd.config.Manager`, with coroutines for the methods that wait.
 
     >>> from tempfile import TemporaryDirectory
-    >>> async def story(directory):
+    >>> async def main(directory):
     ...     settings = Manager("billing", {"port": 8080}, path=directory)
     ...     await settings.write({"port": 9090})
     ...     return settings.get()
     >>> with TemporaryDirectory() as directory:
-    ...     asyncio.run(story(directory))
+    ...     asyncio.run(main(directory))
     {'port': 9090}
 
     A manager is not bound to an event loop, but a watch ends with the loop in which it was started. ``validate`` must
@@ -51,25 +51,25 @@ class Manager(ManagerBase[T]):
 
     async def read(self, *, timeout: Timeout = DEFAULT) -> T:
         """Read the settings, put them in force and return them, as :meth:`gocore_etcd.config.Manager.read`."""
-        return await self._run(self._reading(timeout))
+        return await self._run(self._read_steps(timeout))
 
     async def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings and put them in force, as :meth:`gocore_etcd.config.Manager.write`.
 
         If cancelled, the settings may or may not be stored; they are not in force.
         """
-        await self._run(self._writing(settings, timeout))
+        await self._run(self._write_steps(settings, timeout))
 
     async def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
         """Change the newest settings, as :meth:`gocore_etcd.config.Manager.update`. ``change`` is a plain function."""
-        return await self._run(self._updating(change, timeout))
+        return await self._run(self._update_steps(change, timeout))
 
     async def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings and watch all sources, as :meth:`gocore_etcd.config.Manager.start_watch`."""
-        await self._run(self._starting(timeout))
+        await self._run(self._start_watch_steps(timeout))
 
     async def _run(self, steps: Steps[R]) -> R:
-        for served in self._served:
+        for served in self._source_runners:
             served.loop = asyncio.get_running_loop()
         return await _run(steps)
 
@@ -77,9 +77,9 @@ class Manager(ManagerBase[T]):
         return IN_LOOP
 
     async def _follow(self, candidate: ConfigCandidate) -> None:
-        # The handlers of `on_error` are told why settings were refused.
+        # The handlers of `on_error` receive the reason why settings were refused.
         with suppress(EtcdError):
-            await self._run(self._deciding(candidate))
+            await self._run(self._accept_or_refuse(candidate))
 
 
 async def _run(steps: Steps[R]) -> R:

@@ -58,14 +58,14 @@ class DocumentSource(SourceBase):
 class ConfigSource(DocumentSource):
     """A configuration in etcd, as :class:`gocore_etcd.ConfigSource`. It is not bound to an event loop.
 
-    >>> async def story():
+    >>> async def main():
     ...     async with aio.Client(endpoint) as client:
     ...         source = client.config_source("billing")
     ...         await source.save({"server": {"port": 8080}})
     ...         async with source.watch() as changes:
     ...             async for change in changes:
     ...                 return change.document["server.port"]
-    >>> asyncio.run(story())
+    >>> asyncio.run(main())
     8080
     """
 

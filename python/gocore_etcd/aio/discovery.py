@@ -67,12 +67,12 @@ class WithDiscovery(ClientBase):
     ) -> Watch[ServiceEvent] | Subscription:
         """Watch a service, as :meth:`gocore_etcd.Client.watch_service`. Not a coroutine; iterate with ``async for``.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.watch_service("shop") as events:
         ...         async with client.register(Descriptor("shop", "shop-1", "10.0.0.5:8080")):
         ...             async for event in events:
         ...                 return event.type, event.info.address
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         (<ServiceEventType.ADDED: 'added'>, '10.0.0.5:8080')
 
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next event. The
@@ -83,12 +83,12 @@ class WithDiscovery(ClientBase):
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances, as :meth:`gocore_etcd.Client.service_view`. Not a coroutine.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.service_view("shop") as shop:
         ...         async with client.register(Descriptor("shop", "shop-1", "10.0.0.5:8080")):
         ...             await shop.wait_synced(min_instances=1, timeout=30)
         ...             return shop.pick().address
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         '10.0.0.5:8080'
         """
         return ServiceView(self, name, keep_last)

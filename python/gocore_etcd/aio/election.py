@@ -50,7 +50,7 @@ class Leadership(calls.LeadershipBase, Owned):
         await run_async(self._proclaim(identity, timeout))
 
     async def resign(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Release the leadership, as :meth:`gocore_etcd.Leadership.resign`. If cancelled, this continues by itself."""
+        """Release the leadership, as :meth:`gocore_etcd.Leadership.resign`. A cancellation does not stop it."""
         await run_async(self._release(timeout))
 
     async def leader(self, *, timeout: Timeout = DEFAULT) -> Leader | None:
@@ -87,7 +87,7 @@ class WithElections(ClientBase):
     ) -> Callable[[Callable[Concatenate[Leadership, P], Awaitable[T | Again]]], Callable[P, Coroutine[Any, Any, T]]]:
         """Decorate work that only the leader does, as :meth:`gocore_etcd.Client.run_as_leader`, with coroutines.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client:
         ...
         ...         @client.run_as_leader("scheduler", "10.0.0.7:8080", ttl=10)
@@ -96,7 +96,7 @@ class WithElections(ClientBase):
         ...             return "done"
         ...
         ...         return await schedule(b"a job")
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         'done'
 
         The work runs in the task that awaits the call. It is cancelled when the leadership is lost or the client is
@@ -131,11 +131,11 @@ class WithElections(ClientBase):
     ) -> Observation | calls.Observer:
         """Observe who leads a key, as :meth:`gocore_etcd.Client.observe`. Not a coroutine; iterate with ``async for``.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.observe("reporter") as leaders:
         ...         async for leader in leaders:
         ...             return leader
-        >>> asyncio.run(story()) is None
+        >>> asyncio.run(main()) is None
         True
 
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next leader. The

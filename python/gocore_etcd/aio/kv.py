@@ -34,11 +34,11 @@ class Kv(KvBase):
 
     Cancelling a read has no effect. If a write is cancelled, it may or may not be applied.
 
-    >>> async def story():
+    >>> async def main():
     ...     async with aio.Client(endpoint) as client:
     ...         await client.kv.put("/greeting", b"hello")
     ...         return (await client.kv.get("/greeting")).value
-    >>> asyncio.run(story())
+    >>> asyncio.run(main())
     b'hello'
     """
 
@@ -153,7 +153,7 @@ class Kv(KvBase):
     ) -> Watch[WatchUpdate] | Subscription:
         """Watch a key or a range, as :meth:`gocore_etcd.Kv.watch`. Not a coroutine; iterate with ``async for``.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.kv.watch("/greeting") as watch:
         ...         async for update in watch:
         ...             match update:
@@ -161,7 +161,7 @@ class Kv(KvBase):
         ...                     await client.kv.put("/greeting", b"hello")
         ...                 case Changes(changes=[Put(kv)]):
         ...                     return kv.value
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         b'hello'
 
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next update. The

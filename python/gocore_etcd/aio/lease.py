@@ -19,7 +19,7 @@ class Lease(calls.LeaseBase, Losable):
     """
 
     async def release(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Revoke the lease, as :meth:`gocore_etcd.Lease.release`. If cancelled, this continues by itself."""
+        """Revoke the lease, as :meth:`gocore_etcd.Lease.release`. If cancelled, this continues in the background."""
         await run_async(self._release(timeout))
 
 

@@ -38,18 +38,18 @@ class Registration(calls.RegistrationBase, Releasable):
         await run_async(self._update(address, metadata, timeout))
 
     async def pause(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Take the instance out of the lists of others, as :meth:`gocore_etcd.Registration.pause`.
+        """Remove the instance from discovery, as :meth:`gocore_etcd.Registration.pause`.
 
         If cancelled, this continues in the background.
         """
         await run_async(self._pause(timeout, is_paused=True))
 
     async def resume(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Put the instance back, as :meth:`gocore_etcd.Registration.resume`. If cancelled, this continues by itself."""
+        """Put the instance back, as :meth:`gocore_etcd.Registration.resume`. A cancellation does not stop it."""
         await run_async(self._pause(timeout, is_paused=False))
 
     async def deregister(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Deregister it, as :meth:`gocore_etcd.Registration.deregister`. If cancelled, this continues by itself."""
+        """Deregister it, as :meth:`gocore_etcd.Registration.deregister`. A cancellation does not stop it."""
         await run_async(self._release(timeout))
 
 
@@ -71,11 +71,11 @@ class WithRegistry(ClientBase):
     ) -> Pending[Registration]:
         """Register an instance of a service, as :meth:`gocore_etcd.Client.register`. Await it, or use ``async with``.
 
-        >>> async def story():
+        >>> async def main():
         ...     async with aio.Client(endpoint) as client:
         ...         async with client.register(Descriptor("billing", "billing-1", "10.0.0.5:8080")) as registration:
         ...             return registration.state
-        >>> asyncio.run(story())
+        >>> asyncio.run(main())
         <RegistrationState.REGISTERED: 'registered'>
 
         If the task is cancelled while it waits, the instance is deregistered in the background. ``check`` runs in the

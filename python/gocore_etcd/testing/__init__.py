@@ -6,7 +6,7 @@ import base64
 import time
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
-from ._member import START_LIMIT, Member, RefusedError, find
+from ._member import START_TIMEOUT, Member, RefusedError, find
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -33,7 +33,7 @@ class Etcd:
     True
 
     It runs ``$ETCD_BIN``, or the ``etcd`` on the PATH, until the end of the ``with`` block, or of this process, even if
-    that is killed. The methods that take members concern all of them unless you name some, by their endpoints.
+    that is killed. Methods that take members apply to all of them, unless you name some by their endpoints.
 
     Raises:
         RuntimeError: there is no etcd, or it does not start. The message says why. All methods raise it if etcd does
@@ -64,12 +64,12 @@ class Etcd:
 
     @property
     def endpoint(self) -> str:
-        """The same as one text, with commas, for :class:`Client` and ``ETCDCTL_ENDPOINTS``."""
+        """The same as one string, with commas, for :class:`Client` and ``ETCDCTL_ENDPOINTS``."""
         return ",".join(self._members)
 
     def leader(self) -> str:
         """Return the endpoint of the member that leads the cluster. Wait for an election if necessary."""
-        end = time.monotonic() + START_LIMIT
+        end = time.monotonic() + START_TIMEOUT
         while time.monotonic() < end:
             for member in self._running():
                 status = member.request("POST", "/v3/maintenance/status", {})
@@ -84,7 +84,7 @@ class Etcd:
             member.freeze()
 
     def resume(self, *members: str) -> None:
-        """Let them go on after :meth:`freeze`."""
+        """Resume them after :meth:`freeze`."""
         for member in self._named(members):
             member.resume()
 
@@ -161,7 +161,7 @@ class Etcd:
         raise LookupError(f"{key.decode(errors='replace')} has no lease in etcd")
 
     def reset(self) -> None:
-        """Start what does not run, and delete all keys. If etcd refuses that, begin with a new etcd."""
+        """Start what does not run, and delete all keys. If etcd refuses that, start a new etcd."""
         self.start()
         try:
             self._request("/v3/kv/deleterange", **ALL_KEYS)
@@ -171,7 +171,7 @@ class Etcd:
             self.start()
 
     def close(self) -> None:
-        """End it, and remove its data."""
+        """Stop it, and remove its data."""
         for member in self._members.values():
             member.close()
 
@@ -189,7 +189,7 @@ class Etcd:
             raise RuntimeError("etcd does not run: start() starts it and ends a freeze")
         if len(self._members) == 1 or 2 * len(running) <= len(self._members):
             return running[0].request("POST", path, body)
-        end = time.monotonic() + START_LIMIT
+        end = time.monotonic() + START_TIMEOUT
         while True:
             try:
                 # A follower would forward the request to a leader that was just stopped.

@@ -20,7 +20,7 @@ from . import _supervisor as supervisor
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-START_LIMIT = 60.0
+START_TIMEOUT = 60.0
 """How long etcd may take to start on a busy machine, in seconds."""
 REQUEST_LIMIT = 10.0
 HELP = (
@@ -38,7 +38,7 @@ def find() -> str:
     given = os.environ.get("ETCD_BIN")
     found = shutil.which(given or "etcd")
     if found is None:
-        raise RuntimeError(f"$ETCD_BIN: {given} is no program" if given else HELP)
+        raise RuntimeError(f"$ETCD_BIN: {given} is not an executable" if given else HELP)
     return str(Path(found).absolute())
 
 
@@ -50,12 +50,12 @@ class Port:
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self._socket.bind(("127.0.0.1", 0))
         self.address = "{}:{}".format(*self._socket.getsockname())
-        # On Linux, etcd can listen on the port while this socket is bound to it, and nobody else gets the port.
+        # On Linux, etcd can listen on the port while this socket is bound to it, and no other program gets the port.
         if sys.platform != "linux":
             self.close()
 
     def close(self) -> None:
-        """Let others have the port."""
+        """Release the port."""
         self._socket.close()
 
 
@@ -119,21 +119,21 @@ class Member:
                 stderr=log,
                 bufsize=0,
                 env=environment,
-                start_new_session=True,  # Ctrl-C ends the tests, which still need etcd to end well
+                start_new_session=True,  # Ctrl-C stops the tests, whose teardown still needs etcd
             )
         return True
 
     def wait_healthy(self) -> None:
         """Wait until it answers and the cluster has a leader."""
-        end = time.monotonic() + START_LIMIT
+        end = time.monotonic() + START_TIMEOUT
         while True:
             with contextlib.suppress(RefusedError):
                 self.request("GET", "/health")
                 return
             if not self.is_running():
-                raise RuntimeError(f"etcd has ended: {self._last_words()}")
+                raise RuntimeError(f"etcd has exited: {self._error_output()}")
             if time.monotonic() > end:
-                raise RuntimeError(f"etcd does not answer within {START_LIMIT:.0f} s: {self._last_words()}")
+                raise RuntimeError(f"etcd does not answer within {START_TIMEOUT:.0f} s: {self._error_output()}")
             time.sleep(0.01)
 
     def freeze(self) -> None:
@@ -143,7 +143,7 @@ class Member:
             self._is_frozen = bool(self._process and self._process.stdout and self._process.stdout.readline())
 
     def resume(self) -> None:
-        """Let it go on after :meth:`freeze`."""
+        """Resume it after :meth:`freeze`."""
         if self._is_frozen:
             self._is_frozen = False
             self._order(supervisor.RESUME)
@@ -162,7 +162,7 @@ class Member:
         shutil.rmtree(self._directory / "data", ignore_errors=True)
 
     def close(self) -> None:
-        """End it for ever."""
+        """Stop it permanently."""
         self.stop()
         shutil.rmtree(self._directory, ignore_errors=True)
         self._client.close()
@@ -184,20 +184,20 @@ class Member:
 
     def _order(self, order: bytes) -> None:
         if self._process and self._process.stdin:
-            with contextlib.suppress(BrokenPipeError):  # it has ended by itself
+            with contextlib.suppress(BrokenPipeError):  # it has already exited
                 self._process.stdin.write(order)
 
     @property
     def _log(self) -> Path:
         return self._directory / "log"
 
-    def _last_words(self) -> str:
-        said = self._log.read_text(errors="replace").strip().splitlines()
+    def _error_output(self) -> str:
+        lines = self._log.read_text(errors="replace").strip().splitlines()
         try:
-            record = json.loads(said[-1])
+            record = json.loads(lines[-1])
             return f"{record['msg']}: {record['error']}"
         except (ValueError, LookupError, TypeError):  # not a record of the log: a message about flags, or a panic
-            return "\n".join([line for line in said if line[0:1] != "{"][:5]) or "it has written no message"
+            return "\n".join([line for line in lines if line[0:1] != "{"][:5]) or "it has written no message"
 
     def __repr__(self) -> str:
         state = "runs" if self.is_running() else "is frozen" if self._is_frozen else "is stopped"

@@ -1,10 +1,10 @@
-"""Runs one etcd, and kills it when the process of the tests has ended, even if that was killed.
+"""Runs one etcd, and kills it when the test process has exited, even if that was killed.
 
-This is a program of its own. Linux could end etcd together with the tests (PR_SET_PDEATHSIG), but it does so as soon as
-the thread ends that has started etcd. Other systems cannot.
+This is a program of its own. Linux could kill etcd together with the tests (PR_SET_PDEATHSIG), but it does so as soon
+as the thread that started etcd exits. Other systems cannot.
 
 Arguments: the pid of the tests' process, a directory to remove after that process, and the command. Each byte on
-standard input is an order. An empty line on standard output says that etcd is frozen.
+standard input is a command. An empty line on standard output says that etcd is frozen.
 """
 
 import ctypes
@@ -22,7 +22,7 @@ def _start(command: list[str]) -> int:
     etcd = os.fork()
     if etcd:
         return etcd
-    if sys.platform == "linux":  # so that etcd ends even if this program is killed
+    if sys.platform == "linux":  # so that etcd exits even if this program is killed
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     try:
         os.execv(command[0], command)  # noqa: S606 - no shell is wanted
@@ -40,7 +40,7 @@ def _has_ended(etcd: int) -> bool:
 
 
 def main() -> None:
-    """Run etcd until it ends, or until the tests order it or have ended."""
+    """Run etcd until it exits, or until the test process stops it or exits."""
     tests, directory, *command = sys.argv[1:]
     changed, wake = os.pipe()
     os.set_blocking(wake, False)

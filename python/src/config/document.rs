@@ -19,7 +19,7 @@ pub(crate) fn dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bo
     values::dict(py, document.nested())
 }
 
-/// A configuration: a tree of values with text keys, and the revision at which it was read or saved.
+/// A configuration: a tree of values with string keys, and the revision at which it was read or saved.
 ///
 /// Values are None, bool, int (64 bits), float, str, lists and dicts. Dataclasses, pydantic models and other objects
 /// that can be converted to these are accepted too.
@@ -108,7 +108,7 @@ impl Document {
     }
 }
 
-/// Converts a scalar, for example text from an environment variable, to the type `kind` ("bool", "int", "float" or
+/// Converts a scalar, for example a string from an environment variable, to the type `kind` ("bool", "int", "float" or
 /// "str") by the core's rules. None if that is impossible.
 #[pyfunction]
 pub(crate) fn config_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Option<Py<PyAny>>> {

@@ -15,7 +15,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::config::document::Document;
-use crate::shared::call::{Call, enter, limit_of};
+use crate::shared::call::{Call, enter, timeout_of};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
@@ -52,8 +52,9 @@ impl Place {
         }
     }
 
-    /// Applies `limit` to each request of the source. Returns the limit that remains for the operation as a whole.
-    /// There is none for etcd, where the request itself times out, because it knows whether it may have been applied.
+    /// Applies the timeout to each request of the source. Returns the timeout that remains for the operation as a
+    /// whole. There is none for etcd, where the request itself times out, because it knows whether it may have been
+    /// applied.
     fn within(&self, limit: Limit) -> (Self, Limit) {
         match (self.clone(), limit.for_request()) {
             (Self::Etcd(source), Some(timeout)) => (Self::Etcd(source.with_timeout(timeout)), Limit::Never),
@@ -71,8 +72,8 @@ impl ConfigSource {
         self.0.peek().place.source().name()
     }
 
-    /// Starts listing the recorded versions; the answer is a list of tuples with the fields of `ConfigVersion`.
-    fn history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+    /// Starts listing the recorded versions; the result is a list of tuples with the fields of `ConfigVersion`.
+    fn history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.history";
         let list = |place: Place| async move { place.in_etcd(op)?.history().await };
         let fields =
@@ -82,21 +83,21 @@ impl ConfigSource {
             };
         let convert =
             move |py: Python<'_>, all: Vec<_>| all.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py);
-        enter(py, op, || self.begin(Call::read(op, limit), list, convert))
+        enter(py, op, || self.begin(Call::read(op, timeout_ns), list, convert))
     }
 
-    /// Starts reading the document of a version, or the one before the last change; the answer is a `Document`.
-    fn load_version(&self, py: Python<'_>, limit: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
+    /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
+    fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
         let load = |place: Place| async move { place.in_etcd(op)?.load_version(version).await };
-        enter(py, op, || self.begin(Call::read(op, limit), load, document))
+        enter(py, op, || self.begin(Call::read(op, timeout_ns), load, document))
     }
 
-    /// Starts saving a version again, or undoing the last change; the answer is the new revision.
+    /// Starts saving a version again, or undoing the last change; the result is the new revision.
     fn rollback(
         &self,
         py: Python<'_>,
-        limit: Option<i64>,
+        timeout_ns: Option<i64>,
         version: Option<i64>,
         if_revision: Option<i64>,
         message: String,
@@ -109,14 +110,14 @@ impl ConfigSource {
                 None => source.rollback(version).await,
             }
         };
-        enter(py, op, || self.begin(Call::write(op, limit), save, |py, revision| revision.into_py_any(py)))
+        enter(py, op, || self.begin(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
     }
 
-    /// Starts deleting all recorded versions; the answer is None.
-    fn forget_history(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+    /// Starts deleting all recorded versions; the result is None.
+    fn forget_history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.forget_history";
         let forget = |place: Place| async move { place.in_etcd(op)?.forget_history().await };
-        enter(py, op, || self.begin(Call::write(op, limit), forget, |py, ()| Ok(py.None())))
+        enter(py, op, || self.begin(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
     }
 }
 
@@ -154,7 +155,7 @@ impl ConfigSource {
     }
 }
 
-/// The configuration `name` in etcd. `limit` applies to each of its calls that has no limit of its own. Sends nothing.
+/// The configuration `name` in etcd. `timeout_ns` applies to each of its calls that has no timeout. Sends nothing.
 /// `history` has the limits for versions and bytes, if saves are recorded.
 #[pyfunction]
 pub(crate) fn config_source(
@@ -163,7 +164,7 @@ pub(crate) fn config_source(
     name: &str,
     allow_nested_name: bool,
     history: Option<(Option<usize>, Option<u64>)>,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
 ) -> PyResult<ConfigSource> {
     let op = "config.source";
     enter(py, op, || {
@@ -174,7 +175,7 @@ pub(crate) fn config_source(
             let options = versions.map_or(options, |max| options.max_versions(max));
             source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
         }
-        let (place, _) = Place::Etcd(source).within(limit_of(limit));
+        let (place, _) = Place::Etcd(source).within(timeout_of(timeout_ns));
         Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: connection.runtime.clone() })))
     })
 }
@@ -189,27 +190,27 @@ pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult
     })
 }
 
-/// Starts reading the document; the answer is a `Document`.
+/// Starts reading the document; the result is a `Document`.
 #[pyfunction]
-pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "config.load";
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     enter(py, op, || source.begin(call, |place| async move { place.source().load().await }, document))
 }
 
-/// Starts replacing the document, with `if_revision` only if it still has that revision; the answer is the new
+/// Starts replacing the document, with `if_revision` only if it still has that revision; the result is the new
 /// revision.
 #[pyfunction]
 pub(crate) fn config_save(
     py: Python<'_>,
     source: &ConfigSource,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     document: &Document,
     if_revision: Option<i64>,
     message: String,
 ) -> PyResult<Operation> {
     let op = "config.save";
-    let call = Call::write(op, limit);
+    let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
     let save = |place: Place| async move {
         let place = if message.is_empty() { place } else { Place::Etcd(place.in_etcd(op)?.with_message(&message)) };

@@ -132,22 +132,20 @@ pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_l
     })
 }
 
-/// Starts waiting until the list was read and has at least `min_instances`; the answer is None.
+/// Starts waiting until the list was read and has at least `min_instances`; the result is None.
 #[pyfunction]
 pub(crate) fn view_wait_synced(
     py: Python<'_>,
     view: &ServiceView,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     min_instances: usize,
 ) -> PyResult<Operation> {
-    view.0.wait(
-        py,
-        Call::read("discovery.wait_synced", limit),
-        |view| async move { view.wait_synced(min_instances).await },
-    )
+    view.0.wait(py, Call::read("discovery.wait_synced", timeout_ns), |view| async move {
+        view.wait_synced(min_instances).await
+    })
 }
 
-/// The present list, then each new one.
+/// The current list, then each new one.
 #[pyfunction]
 pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
     view.0.events(py, |view| until_closed!(view.changes()), |py, list| descriptors(py, list)?.into_py_any(py))

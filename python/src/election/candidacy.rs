@@ -49,9 +49,9 @@ impl Candidacy {
         })
     }
 
-    /// Starts resigning; the answer is None.
-    fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
-        let call = Call::write("candidacy.resign", limit);
+    /// Starts resigning; the result is None.
+    fn release(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+        let call = Call::write("candidacy.resign", timeout_ns);
         self.0.release(py, call, |candidacy| async move { candidacy.resign().await })
     }
 }
@@ -74,13 +74,13 @@ pub(crate) fn election_candidacy(
     })
 }
 
-/// The state now, then each change, and each failure that does not pass by itself.
+/// The state now, then each change, and each permanent failure.
 #[pyfunction]
-pub(crate) fn candidacy_news(py: Python<'_>, candidacy: &Candidacy) -> PyResult<EventStream> {
+pub(crate) fn candidacy_states(py: Python<'_>, candidacy: &Candidacy) -> PyResult<EventStream> {
     let op = "election.candidacy";
     enter(py, op, || {
-        let news = bridge::candidacy_news(candidacy.0.get(op)?);
-        Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, news, state))
+        let states = bridge::candidacy_news(candidacy.0.get(op)?);
+        Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, states, state))
     })
 }
 

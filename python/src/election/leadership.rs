@@ -34,30 +34,34 @@ owned_methods! { Leadership, "election", is_leader, resign as "election.resign",
     }
 } }
 
-/// Starts changing the identity that observers see; the answer is None.
+/// Starts changing the identity that observers see; the result is None.
 #[pyfunction]
 pub(crate) fn leadership_proclaim(
     py: Python<'_>,
     leadership: &Leadership,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     identity: String,
 ) -> PyResult<Operation> {
     let op = "election.proclaim";
     let proclaim = |leadership: Arc<CoreLeadership>| async move { leadership.proclaim(&identity).await };
-    let call = Call::write(op, limit);
+    let call = Call::write(op, timeout_ns);
     enter(py, op, || leadership.0.begin(call, proclaim, |py, ()| Ok(py.None())))
 }
 
-/// Starts reading who leads this election; the answer is that of `election_leader`.
+/// Starts reading who leads this election; the result is that of `election_leader`.
 #[pyfunction]
-pub(crate) fn leadership_leader(py: Python<'_>, leadership: &Leadership, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn leadership_leader(
+    py: Python<'_>,
+    leadership: &Leadership,
+    timeout_ns: Option<i64>,
+) -> PyResult<Operation> {
     let op = "election.leader";
     let ask = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     enter(py, op, || leadership.0.begin(call, ask, leader))
 }
 
-/// Starts observing this election. It yields values like the answer of `election_leader`.
+/// Starts observing this election. It yields values like the result of `election_leader`.
 #[pyfunction]
 pub(crate) fn leadership_observe(py: Python<'_>, leadership: &Leadership) -> PyResult<EventStream> {
     let op = "election.observe";

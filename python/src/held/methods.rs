@@ -7,8 +7,8 @@ use pyo3::prelude::*;
 
 use crate::shared::error::unknown;
 
-/// Defines the methods of a class that can be lost. `$op` begins the names of its operations. `$is_held` and `$release`
-/// are methods of the core's type.
+/// Defines the methods of a class that can be lost. `$op` is the prefix of the names of its operations. `$is_held` and
+/// `$release` are methods of the core's type.
 macro_rules! losable_methods {
     ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
         #[pymethods]
@@ -25,19 +25,19 @@ macro_rules! losable_methods {
                 crate::shared::call::enter(py, op, || crate::held::methods::reason_name(op, self.0.get(op)?.loss_reason()))
             }
 
-            /// Starts waiting until it is no longer held; the answer is true if it was lost, false if it was released.
+            /// Starts waiting until it is no longer held; the result is true if it was lost, false if it was released.
             /// The wait does not keep it held.
-            fn wait_lost(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
-                let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), limit);
+            fn wait_lost(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
                 crate::shared::call::enter(py, call.op, || {
                     let loss = self.0.get(call.op)?.loss();
                     self.0.begin(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
                 })
             }
 
-            /// Starts releasing it; the answer is None.
-            fn release(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
-                let call = crate::shared::call::Call::write($release_op, limit);
+            /// Starts releasing it; the result is None.
+            fn release(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::write($release_op, timeout_ns);
                 self.0.release(py, call, |held| async move { held.$release().await })
             }
 
@@ -70,16 +70,16 @@ macro_rules! owned_methods {
                 crate::held::methods::Guard(self.0.peek().guard())
             }
 
-            /// Starts a put that etcd applies only if it is still held; the answer is its revision.
+            /// Starts a put that etcd applies only if it is still held; the result is its revision.
             fn put(
                 &self,
                 py: Python<'_>,
-                limit: Option<i64>,
+                timeout_ns: Option<i64>,
                 key: &[u8],
                 value: &[u8],
                 lease: i64,
             ) -> PyResult<Operation> {
-                let call = crate::shared::call::Call::write(concat!($op, ".put"), limit);
+                let call = crate::shared::call::Call::write(concat!($op, ".put"), timeout_ns);
                 let (key, value) = (key.to_vec(), value.to_vec());
                 let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
                 crate::shared::call::enter(py, call.op, || {

@@ -26,26 +26,26 @@ published_methods! { Publication, "publication", begun_publication_pause, unpubl
         self.0.peek().key()
     }
 
-    /// Starts changing the value; the answer is None.
-    fn update(&self, py: Python<'_>, limit: Option<i64>, value: &[u8]) -> PyResult<Operation> {
-        let (call, value) = (Call::write("publication.update", limit), value.to_vec());
+    /// Starts changing the value; the result is None.
+    fn update(&self, py: Python<'_>, timeout_ns: Option<i64>, value: &[u8]) -> PyResult<Operation> {
+        let (call, value) = (Call::write("publication.update", timeout_ns), value.to_vec());
         let update = |publication: Arc<CorePublication>| async move { publication.update(value).await };
         enter(py, call.op, || self.0.begin(call, update, |py, ()| Ok(py.None())))
     }
 } }
 
-/// Starts publishing a key; the answer is a `Publication`.
+/// Starts publishing a key; the result is a `Publication`.
 #[pyfunction]
 pub(crate) fn kv_publish(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     key: &[u8],
     value: &[u8],
     ttl: u64,
     flags: (bool, bool),
 ) -> PyResult<Operation> {
-    let (call, (exclusive, background)) = (Call::write("kv.publish", limit).with_key(key), flags);
+    let (call, (exclusive, background)) = (Call::write("kv.publish", timeout_ns).with_key(key), flags);
     let options = PublishOptions::new().exclusive(exclusive).background(background);
     let (key, value, ttl) = (key.to_vec(), value.to_vec(), Duration::from_nanos(ttl));
     enter(py, call.op, || {

@@ -237,7 +237,7 @@ impl KeyValue {
 /// collector would examine it again and again for as long as the program keeps it.
 pub(crate) fn untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyClassInitializer<T>>) -> PyResult<Py<T>> {
     let made = Py::new(py, value)?;
-    // SAFETY: every pyclass instance is an object of the garbage collector, and nobody else refers to this one yet.
+    // SAFETY: every pyclass instance is an object of the garbage collector, and nothing else refers to this one yet.
     // Untracking an object twice is allowed, so its deallocation may do it again.
     unsafe { ffi::PyObject_GC_UnTrack(made.as_ptr().cast()) };
     Ok(made)

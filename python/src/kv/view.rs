@@ -24,7 +24,7 @@ impl KvView {
         self.0.view(py)?.get(key).map(|kv| KeyValue::of(py, kv)).transpose()
     }
 
-    /// As the answer of `kv_list`.
+    /// As the result of `kv_list`.
     fn listing(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         listed(py, self.0.view(py)?.list())
     }
@@ -43,13 +43,11 @@ impl KvView {
         Ok(self.0.view(py)?.age().as_secs_f64())
     }
 
-    /// Starts waiting until the range was read and has at least `min_keys`; the answer is None.
-    fn wait_synced(&self, py: Python<'_>, limit: Option<i64>, min_keys: usize) -> PyResult<Operation> {
-        self.0.wait(
-            py,
-            Call::read("kv_view.wait_synced", limit),
-            |view| async move { view.wait_synced(min_keys).await },
-        )
+    /// Starts waiting until the range was read and has at least `min_keys`; the result is None.
+    fn wait_synced(&self, py: Python<'_>, timeout_ns: Option<i64>, min_keys: usize) -> PyResult<Operation> {
+        self.0.wait(py, Call::read("kv_view.wait_synced", timeout_ns), |view| async move {
+            view.wait_synced(min_keys).await
+        })
     }
 
     /// The revision after the first read, and after each change.

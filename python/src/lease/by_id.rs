@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
-/// Starts a request. The limit applies to the request itself, which knows whether it may have been applied when it
+/// Starts a request. The timeout applies to the request itself, which knows whether it may have been applied when it
 /// times out.
 fn begin<T, F>(
     client: &Client,
@@ -36,39 +36,44 @@ where
     client.begin(call, request, convert)
 }
 
-/// Starts granting a lease; the answer is its id.
+/// Starts granting a lease; the result is its id.
 #[pyfunction]
-pub(crate) fn leases_grant(py: Python<'_>, client: &Client, limit: Option<i64>, ttl: u64) -> PyResult<Operation> {
+pub(crate) fn leases_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "leases.grant";
     enter(py, op, || {
         let grant = |leases: Leases| async move { leases.grant(Duration::from_nanos(ttl)).await };
-        begin(client, Call::write(op, limit), grant, |py, id| id.into_py_any(py))
+        begin(client, Call::write(op, timeout_ns), grant, |py, id| id.into_py_any(py))
     })
 }
 
-/// Starts renewing a lease; the answer is its TTL in seconds.
+/// Starts renewing a lease; the result is its TTL in seconds.
 #[pyfunction]
-pub(crate) fn leases_renew(py: Python<'_>, client: &Client, limit: Option<i64>, lease: i64) -> PyResult<Operation> {
+pub(crate) fn leases_renew(
+    py: Python<'_>,
+    client: &Client,
+    timeout_ns: Option<i64>,
+    lease: i64,
+) -> PyResult<Operation> {
     let op = "leases.renew";
     enter(py, op, || {
         let renew = |leases: Leases| async move { leases.renew(lease).await };
-        begin(client, Call::write(op, limit), renew, |py, ttl| ttl.as_secs_f64().into_py_any(py))
+        begin(client, Call::write(op, timeout_ns), renew, |py, ttl| ttl.as_secs_f64().into_py_any(py))
     })
 }
 
-/// Starts reading a lease; the answer is (TTL and granted TTL in seconds, keys), or None.
+/// Starts reading a lease; the result is (TTL and granted TTL in seconds, keys), or None.
 #[pyfunction]
 pub(crate) fn leases_time_to_live(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     lease: i64,
     keys: bool,
 ) -> PyResult<Operation> {
     let op = "leases.time_to_live";
     enter(py, op, || {
         let read = |leases: Leases| async move { leases.time_to_live(lease, keys).await };
-        begin(client, Call::read(op, limit), read, |py, info| {
+        begin(client, Call::read(op, timeout_ns), read, |py, info| {
             let Some(info) = info else { return Ok(py.None()) };
             let keys = PyList::new(py, info.keys.iter().map(|key| PyBytes::new(py, key)))?;
             (info.ttl.as_secs_f64(), info.granted_ttl.as_secs_f64(), keys).into_py_any(py)
@@ -76,22 +81,27 @@ pub(crate) fn leases_time_to_live(
     })
 }
 
-/// Starts listing the leases; the answer has their ids.
+/// Starts listing the leases; the result has their ids.
 #[pyfunction]
-pub(crate) fn leases_list(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn leases_list(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "leases.list";
     enter(py, op, || {
         let list = |leases: Leases| async move { leases.list().await };
-        begin(client, Call::read(op, limit), list, |py, ids| ids.into_py_any(py))
+        begin(client, Call::read(op, timeout_ns), list, |py, ids| ids.into_py_any(py))
     })
 }
 
-/// Starts revoking a lease; the answer is None.
+/// Starts revoking a lease; the result is None.
 #[pyfunction]
-pub(crate) fn leases_revoke(py: Python<'_>, client: &Client, limit: Option<i64>, lease: i64) -> PyResult<Operation> {
+pub(crate) fn leases_revoke(
+    py: Python<'_>,
+    client: &Client,
+    timeout_ns: Option<i64>,
+    lease: i64,
+) -> PyResult<Operation> {
     let op = "leases.revoke";
     enter(py, op, || {
         let revoke = |leases: Leases| async move { leases.revoke(lease).await };
-        begin(client, Call::write(op, limit), revoke, |py, ()| Ok(py.None()))
+        begin(client, Call::write(op, timeout_ns), revoke, |py, ()| Ok(py.None()))
     })
 }

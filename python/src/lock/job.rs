@@ -30,26 +30,26 @@ owned_methods! { Run, "job", is_held, finish as "job.finish", {
         self.0.peek().attempt()
     }
 
-    /// Starts recording a failure and releasing the lock; the answer is None.
-    fn fail(&self, py: Python<'_>, limit: Option<i64>, reason: String) -> PyResult<Operation> {
-        self.0.release(py, Call::write("job.fail", limit), |run| async move { run.fail(&reason).await })
+    /// Starts recording a failure and releasing the lock; the result is None.
+    fn fail(&self, py: Python<'_>, timeout_ns: Option<i64>, reason: String) -> PyResult<Operation> {
+        self.0.release(py, Call::write("job.fail", timeout_ns), |run| async move { run.fail(&reason).await })
     }
 } }
 
-/// Starts claiming a period; the answer is a `Run` or None. `schedule` is the period in nanoseconds, and the due time in
-/// milliseconds since 1970, which counts if it is given.
+/// Starts claiming a period; the result is a `Run` or None. `schedule` is the period in nanoseconds, and the due time
+/// in milliseconds since 1970, which counts if it is given.
 #[pyfunction]
 pub(crate) fn job_once(
     py: Python<'_>,
     client: &Client,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     name: &str,
     schedule: (u64, Option<u64>),
     ttl: u64,
     retry: bool,
 ) -> PyResult<Operation> {
     let op = "job.once";
-    let (call, name) = (Call::write(op, limit).with_key(name.as_bytes()), name.to_owned());
+    let (call, name) = (Call::write(op, timeout_ns).with_key(name.as_bytes()), name.to_owned());
     enter(py, op, || {
         let options = match schedule {
             (_, Some(due)) => OnceOptions::due(SystemTime::UNIX_EPOCH + Duration::from_millis(due)),
@@ -63,9 +63,9 @@ pub(crate) fn job_once(
     })
 }
 
-/// Starts listing the last runs; the answer is a list with the fields of each `Job`.
+/// Starts listing the last runs; the result is a list with the fields of each `Job`.
 #[pyfunction]
-pub(crate) fn job_list(py: Python<'_>, client: &Client, limit: Option<i64>) -> PyResult<Operation> {
+pub(crate) fn job_list(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "job.list";
     let fields = |Job { name, due, state, reason, attempt, host, pid, started, duration, token, .. }| {
         let seconds = duration.map(|duration| duration.as_secs_f64());
@@ -73,7 +73,7 @@ pub(crate) fn job_list(py: Python<'_>, client: &Client, limit: Option<i64>) -> P
     };
     enter(py, op, || {
         let list = |client: CoreClient| async move { client.jobs().await };
-        client.begin(Call::read(op, limit), list, move |py, jobs| {
+        client.begin(Call::read(op, timeout_ns), list, move |py, jobs| {
             jobs.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py)
         })
     })

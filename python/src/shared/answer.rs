@@ -1,4 +1,4 @@
-//! The answer to one operation, and how it reaches the one who waits for it. A thread waits here, without the GIL; or
+//! The answer to one operation, and how it reaches its waiter. A thread waits here, without the GIL; or
 //! the answer is sent to a waiter in Python, before it arrives or afterwards.
 
 use std::mem;
@@ -15,7 +15,7 @@ use crate::shared::error::exception;
 /// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher's.
 pub(crate) type Convert = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
-/// The answer to a call. It can be taken once. If nobody takes it, dropping it releases the result, except in a forked
+/// The answer to a call. It can be taken once. If it is not taken, dropping it releases the result, except in a forked
 /// child, where the result belongs to the parent.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Answer(ForkGuarded<Mutex<Option<Result<Convert>>>>);
@@ -56,7 +56,7 @@ pub(crate) struct PendingAnswer {
 }
 
 enum State {
-    /// It has not arrived. `is_here` tells whether a thread is waiting for it.
+    /// It has not arrived. `is_here` is whether a thread is waiting for it.
     Awaited { is_here: bool },
     /// It has not arrived. It goes to the waiter with this number.
     Sent(Arc<dyn Waiters>, u64),
@@ -131,7 +131,7 @@ impl PendingAnswer {
         }
     }
 
-    /// Releases the answer, now or when it arrives, because nobody will take it.
+    /// Releases the answer, now or when it arrives, because it will not be taken.
     pub(crate) fn abandon(&self) {
         let before = mem::replace(&mut *self.state(), State::Over);
         drop(before);

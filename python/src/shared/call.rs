@@ -21,12 +21,12 @@ pub(crate) struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    pub(crate) fn read(op: &'static str, limit: Option<i64>) -> Self {
-        Self { op, key: b"", writes: false, limit: limit_of(limit) }
+    pub(crate) fn read(op: &'static str, timeout_ns: Option<i64>) -> Self {
+        Self { op, key: b"", writes: false, limit: timeout_of(timeout_ns) }
     }
 
-    pub(crate) fn write(op: &'static str, limit: Option<i64>) -> Self {
-        Self { writes: true, ..Self::read(op, limit) }
+    pub(crate) fn write(op: &'static str, timeout_ns: Option<i64>) -> Self {
+        Self { writes: true, ..Self::read(op, timeout_ns) }
     }
 
     pub(crate) fn with_key(self, key: &'a [u8]) -> Self {
@@ -34,11 +34,11 @@ impl<'a> Call<'a> {
     }
 }
 
-/// The default of a call, as Python gives it.
-pub(crate) const DEFAULT_LIMIT: Option<i64> = Some(-1);
+/// The default of a call, as Python passes it.
+pub(crate) const DEFAULT_TIMEOUT: Option<i64> = Some(-1);
 
-/// Converts nanoseconds. None means no limit, a negative number the default of the call.
-pub(crate) fn limit_of(nanos: Option<i64>) -> Limit {
+/// Converts nanoseconds. None means no timeout, a negative number the default of the call.
+pub(crate) fn timeout_of(nanos: Option<i64>) -> Limit {
     match nanos.map(u64::try_from) {
         None => Limit::Never,
         Some(Ok(nanos)) => Limit::After(Duration::from_nanos(nanos)),

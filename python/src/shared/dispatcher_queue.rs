@@ -21,7 +21,7 @@ pub(crate) struct Queue {
 
 impl Waiters for CompletionQueue<(u64, Answer)> {
     fn deliver(&self, waiter: u64, answer: Answer) {
-        // After the dispatcher has ended, nobody waits: the answer is released here.
+        // After the dispatcher has ended, there is no waiter: the answer is released here.
         drop(self.push((waiter, answer)));
     }
 }
@@ -34,13 +34,13 @@ impl Queue {
     }
 
     /// Starts an operation if it has not started, and waits for its answer on this thread. None if that does not arrive
-    /// within `nanos` nanoseconds. Signals are not handled meanwhile. If the wait ends after `leave_behind`, this call
-    /// never returns.
+    /// within `nanos` nanoseconds. Signals are not handled meanwhile. If the wait ends after `abandon_waiters`, this
+    /// call never returns.
     fn wait(&self, py: Python<'_>, operation: &Operation, nanos: u64) -> PyResult<Option<Answer>> {
         let mut waiting = enter(py, "operation.wait", || operation.waiting("operation.wait"))?;
         let timeout = Duration::from_nanos(nanos);
         let pending = waiting.pending();
-        // Nobody will take the answer, whether it has arrived or not.
+        // The answer will not be taken, whether it has arrived or not.
         let left = |answer| {
             drop(answer);
             pending.abandon();
@@ -65,8 +65,8 @@ impl Queue {
         py.detach(|| self.answers.take(Duration::MAX))
     }
 
-    /// To be called when the program ends: from now on, threads that wait for their own answers never return.
-    fn leave_behind(&self, py: Python<'_>) {
+    /// To be called when the program exits: from now on, threads that wait for their own answers never return.
+    fn abandon_waiters(&self, py: Python<'_>) {
         py.detach(|| self.gate.close());
     }
 

@@ -26,7 +26,7 @@ pub(crate) fn exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAny>> {
 /// The error for a value of a core's enum that has no counterpart in Python. The enum may grow, but this module is always
 /// built together with the core.
 pub(crate) fn unknown(op: &'static str, value: impl fmt::Debug) -> Error {
-    failed(ErrorKind::Internal, op, format!("there is no Python for {value:?}"))
+    failed(ErrorKind::Internal, op, format!("Python has no value for {value:?}"))
 }
 
 /// An error among events. The consumer makes the exception when it raises it, because that runs Python code, which a

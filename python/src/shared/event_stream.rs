@@ -63,7 +63,7 @@ impl EventStream {
         Self(ForkGuarded::new(Inner { op, runtime: runtime.clone(), open, is_current: OnceLock::new() }))
     }
 
-    /// Sets the function that tells whether the source is up to date.
+    /// Sets the function that returns whether the source is up to date.
     pub(crate) fn with_is_current(self, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         self.0.peek().is_current.get_or_init(|| Box::new(is_current));
         self
@@ -82,7 +82,7 @@ impl EventStream {
     ///
     /// The events go into a list because a return value is lost if a signal interrupts the caller before it has stored
     /// it. This method runs no Python code, because a signal handler could raise an exception there and an event would
-    /// be lost. It also keeps the GIL: a daemon thread that released it could return to an interpreter that has ended.
+    /// be lost. It also keeps the GIL: a daemon thread that released it could return to a finalized interpreter.
     fn take(&self, py: Python<'_>, into: &Bound<'_, PyList>, most: usize) -> PyResult<bool> {
         let taken = enter(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
         for event in taken.events.into_iter().rev() {
@@ -94,7 +94,7 @@ impl EventStream {
     }
 
     /// Starts a call that ends when there is something to take, when nothing will ever follow, or when this is closed.
-    fn ready(&self, py: Python<'_>, limit: Option<i64>) -> PyResult<Operation> {
+    fn ready(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         enter(py, self.0.peek().op, || {
             let inner = self.inner()?;
             let events = inner.events()?;
@@ -102,13 +102,13 @@ impl EventStream {
                 events.ready().await;
                 Ok(())
             };
-            Ok(Operation::prepare(&inner.runtime, Call::read(inner.op, limit), ready, |py, ()| Ok(py.None())))
+            Ok(Operation::prepare(&inner.runtime, Call::read(inner.op, timeout_ns), ready, |py, ()| Ok(py.None())))
         })
     }
 
     /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos` nanoseconds.
     /// Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
-    /// `leave_behind`, this call never returns.
+    /// `abandon_waiters`, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
         let events = enter(py, self.0.peek().op, || self.inner()?.events())?;
         Ok(away(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))

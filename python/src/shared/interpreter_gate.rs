@@ -1,6 +1,6 @@
-//! Keeps threads that waited without the GIL from returning to an interpreter that has ended.
+//! Keeps threads that waited without the GIL from returning to a finalized interpreter.
 //!
-//! The interpreter ends without waiting for its daemon threads. Python blocks a daemon thread that requests the GIL
+//! The interpreter exits without waiting for its daemon threads. Python blocks a daemon thread that requests the GIL
 //! during finalization, but a thread that requests it after finalization crashes the process.
 
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use pyo3::Python;
 
-/// Releases the GIL, calls `wait`, and acquires the GIL again. If the program has ended meanwhile, this call never
-/// returns: it passes the result to `left` and blocks the thread for ever.
+/// Releases the GIL, calls `wait`, and acquires the GIL again. If the program has exited meanwhile, this call never
+/// returns: it passes the result to `left` and blocks the thread forever.
 ///
 /// `wait` must not use Python objects, because the interpreter may be gone.
 pub(crate) fn away<T: Send>(

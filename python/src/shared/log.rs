@@ -29,7 +29,7 @@ impl Log {
         let (log, wake) = (bridge::Log::new(LogLevel::Debug), Arc::new(CompletionQueue::default()));
         let woken = wake.clone();
         log.listen(move || {
-            // This fails if the queue is closed. Then the program is ending and nobody reads the log.
+            // This fails if the queue is closed. Then the program is exiting and the log has no reader.
             let _ = woken.push(());
         });
         Self(ForkGuarded::new(Inner { log, wake }))

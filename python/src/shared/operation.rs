@@ -1,4 +1,4 @@
-//! An operation, such as a request or a wait for a lock. It begins when somebody waits for its answer.
+//! An operation, such as a request or a wait for a lock. It starts when a caller waits for its answer.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::shared::answer::{Answer, Convert, PendingAnswer, Waiters};
 use crate::shared::call::Call;
 
 /// An operation. Dropping it cancels it, because a signal may interrupt the caller before it has stored the operation.
-/// Operations that release something are not cancelled: if they have not begun, they begin then.
+/// Operations that release something are not cancelled: if they have not started, they start then.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Operation {
     shared: ForkGuarded<Shared>,
@@ -21,7 +21,7 @@ pub(crate) struct Operation {
 struct Shared {
     operation: bridge::Operation,
     pending: Arc<PendingAnswer>,
-    /// The work, until it begins.
+    /// The work, until it starts.
     not_started: Mutex<Option<(Runtime, Work)>>,
 }
 
@@ -68,7 +68,7 @@ impl Operation {
     }
 
     /// Makes the operation continue when it is dropped.
-    pub(crate) fn going_on(mut self) -> Self {
+    pub(crate) fn detached(mut self) -> Self {
         self.goes_on = true;
         self
     }

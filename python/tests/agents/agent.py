@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from config_commands import Configuration
 from election_commands import Elections
 from gocore_etcd import Client, ClosedError, EtcdError, Leading, LostError, Op
-from output import failed, now, say
+from output import emit, failed, now
 from service_commands import Services
 
 # The log lines appear between the events, as with the Rust agent. They are shown when a test fails.
@@ -43,22 +43,22 @@ class Agent(Elections, Services, Configuration):
         self.closed = what == "close"
 
     def do_lock(self, key="", ttl_ms=0, shared=0):
-        say("waiting", key=key)
+        emit("waiting", key=key)
         self._acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
 
     def do_is_held(self):
-        say("held", held=self.held is not None and self.held.is_held(), at_ns=now())
+        emit("held", held=self.held is not None and self.held.is_held(), at_ns=now())
 
     def do_put(self, key="", value=""):
         # Not `lock.put`, which would notice the loss itself. Here etcd must decide.
         result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self.held)
-        say("written", revision=result.revision)
+        emit("written", revision=result.revision)
 
     def do_unlock(self):
         held, self.held = self.held, None
         if held is not None:
             yield held.unlock()
-        say("unlocked", at_ns=now())
+        emit("unlocked", at_ns=now())
 
     def do_count(self, key="", ttl_ms=0, counter="", turns=0):
         # Reads, adds one and writes, all without a guard. So the sum is only right if the lock excludes others.
@@ -69,19 +69,19 @@ class Agent(Elections, Services, Configuration):
             # The value was written. If the lock was lost, only the next turn can be wrong, which the sum would show.
             with contextlib.suppress(LostError):
                 yield lock.unlock()
-        say("counted", turns=turns)
+        emit("counted", turns=turns)
 
     def do_close(self):
         yield self.client.close()
-        say("closed")
+        emit("closed")
 
     @staticmethod
     def _unknown(**command):
-        say("failed", do=str(command), kind="Unknown", message="no such command")
+        emit("failed", do=str(command), kind="Unknown", message="no such command")
 
     def _acquired(self, lock):
-        say("acquired", key=lock.key, token=lock.token, at_ns=now())
-        lock.on_lost(lambda: say("lost", at_ns=now()))
+        emit("acquired", key=lock.key, token=lock.token, at_ns=now())
+        lock.on_lost(lambda: emit("lost", at_ns=now()))
         self.held = lock
 
 
@@ -93,8 +93,8 @@ def blocking(steps):
             result = steps.send(result)
 
 
-def follow(candidacy, believe):
-    """Run ``believe`` whenever the candidacy leads, on a thread."""
+def follow(candidacy, while_leading):
+    """Run ``while_leading`` whenever the candidacy leads, on a thread."""
 
     def stand():
         while True:
@@ -107,7 +107,7 @@ def follow(candidacy, believe):
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
-                for _ in believe(leadership):
+                for _ in while_leading(leadership):
                     time.sleep(0.001)
 
     thread = threading.Thread(target=stand, daemon=True)
@@ -131,7 +131,7 @@ def main():
     except EtcdError as error:
         failed("connect", error)
         return
-    say("connected")
+    emit("connected")
     while not agent.closed and (line := sys.stdin.readline()):
         blocking(agent.obey(line))
     if agent.closed:

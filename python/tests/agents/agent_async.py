@@ -10,7 +10,7 @@ import sys
 from agent import Agent, caching
 from gocore_etcd import ClosedError, EtcdError, Leading
 from gocore_etcd.aio import Client, config
-from output import failed, say
+from output import emit, failed
 
 
 async def awaiting(steps):
@@ -26,8 +26,8 @@ async def awaiting(steps):
                 call = steps.send(result)
 
 
-def follow(candidacy, believe):
-    """Run ``believe`` whenever the candidacy leads, in a task."""
+def follow(candidacy, while_leading):
+    """Run ``while_leading`` whenever the candidacy leads, in a task."""
 
     async def stand():
         while True:
@@ -40,7 +40,7 @@ def follow(candidacy, believe):
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
-                for _ in believe(leadership):
+                for _ in while_leading(leadership):
                     await asyncio.sleep(0.001)
 
     return asyncio.create_task(stand())
@@ -64,7 +64,7 @@ async def main():
         failed("connect", error)
         return
     agent.managers = config
-    say("connected")
+    emit("connected")
     while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
         await awaiting(agent.obey(line))
 

@@ -1,7 +1,7 @@
 """The commands of the Python agents for elections, and what a candidacy does while it leads."""
 
 from gocore_etcd import Op
-from output import now, say
+from output import emit, now
 
 
 class Elections:
@@ -15,33 +15,33 @@ class Elections:
         self.standing = []
 
     def do_campaign(self, key="", identity="", ttl_ms=0):
-        say("campaigning", key=key)
+        emit("campaigning", key=key)
         leadership = yield self.client.campaign(key, identity, ttl_ms / 1000)
-        say("leading", key=leadership.key, identity=leadership.identity, token=leadership.token, at_ns=now())
-        leadership.on_lost(lambda: say("lost", at_ns=now()))
+        emit("leading", key=leadership.key, identity=leadership.identity, token=leadership.token, at_ns=now())
+        leadership.on_lost(lambda: emit("lost", at_ns=now()))
         self._leadership = leadership
 
     def do_is_leader(self):
-        say("leads", leads=self._leadership is not None and self._leadership.is_leader(), at_ns=now())
+        emit("leads", leads=self._leadership is not None and self._leadership.is_leader(), at_ns=now())
 
     def do_lead_put(self, key="", value=""):
         # Not `leadership.put`, which would notice the loss itself. Here etcd must decide.
         result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self._leadership)
-        say("written", revision=result.revision)
+        emit("written", revision=result.revision)
 
     def do_proclaim(self, identity=""):
         if self._leadership is None:
             _no_leadership("proclaim")
         else:
             yield self._leadership.proclaim(identity)
-            say("proclaimed", at_ns=now())
+            emit("proclaimed", at_ns=now())
 
     def do_resign(self):
         if self._leadership is None:
             _no_leadership("resign")
         else:
             yield self._leadership.resign()
-            say("resigned", at_ns=now())
+            emit("resigned", at_ns=now())
 
     def do_observe(self, key=""):
         self.client.observe(key, _observed)
@@ -60,7 +60,7 @@ class Elections:
         token, identity, begun = leadership.token, leadership.identity, now()
         if not leadership.is_leader():
             return
-        say("leading", identity=identity, token=token, at_ns=begun)
+        emit("leading", identity=identity, token=token, at_ns=begun)
         writing = proclaiming = None
         until, turn, late = begun, 0, 0
         while late < 100:
@@ -70,7 +70,7 @@ class Elections:
             else:
                 late += 1
             if turn % 20 == 0 or late == 1:
-                say("believes", token=token, from_ns=begun, until_ns=until)
+                emit("believes", token=token, from_ns=begun, until_ns=until)
                 if writing is None or writing.done():
                     put = Op.put(journal, b"%d" % token)
                     writing = self._begin(lambda put=put: self.client.kv.txn(then=[put], guard=leadership))
@@ -82,8 +82,8 @@ class Elections:
 
 def _observed(leader):
     fields = ("identity", "token", "revision")
-    say("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=now())
+    emit("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=now())
 
 
 def _no_leadership(what):
-    say("failed", do=what, kind="Unknown", message="no leadership")
+    emit("failed", do=what, kind="Unknown", message="no leadership")

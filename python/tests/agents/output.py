@@ -5,7 +5,7 @@ import sys
 import time
 
 
-def say(event, **fields):
+def emit(event, **fields):
     # A single write, because handlers print from their own threads.
     sys.stdout.write(json.dumps({"event": event, **fields}) + "\n")
     sys.stdout.flush()
@@ -18,4 +18,4 @@ def now():
 def failed(what, error):
     # The core's name of the kind is the name of the class without "Error".
     kind = type(error).__name__.removesuffix("Error").replace("OperationCancelled", "Cancelled")
-    say("failed", do=what, kind=kind, message=str(error))
+    emit("failed", do=what, kind=kind, message=str(error))

@@ -1,17 +1,17 @@
 """The commands of the Python agents for service registration and discovery."""
 
 from gocore_etcd import Descriptor
-from output import now, say
+from output import emit, now
 
 
 def tags(info):
     return "".join(f"?{key}={value}" for key, value in sorted(info.metadata.items()))
 
 
-def told(event):
+def report(event):
     info = event.info
     shown = {"id": info.id, "address": info.address, "metadata": tags(info)}
-    say("service", type=event.type, **shown, revision=event.revision, at_ns=now())
+    emit("service", type=event.type, **shown, revision=event.revision, at_ns=now())
 
 
 class Services:
@@ -23,27 +23,29 @@ class Services:
     def do_register(self, name="", id="", address="", ttl_ms=0, metadata=()):  # noqa: A002
         instance = Descriptor(name=name, id=id, address=address, metadata=dict(metadata))
         registration = yield self.client.register(instance, ttl=ttl_ms / 1000)
-        say("registered", key=registration.key, lease=registration.lease_id, at_ns=now())
-        registration.on_state(lambda state: say("registration", state=state.name.lower(), at_ns=now()))
+        emit("registered", key=registration.key, lease=registration.lease_id, at_ns=now())
+        registration.on_state(lambda state: emit("registration", state=state.name.lower(), at_ns=now()))
         self.registration = registration
 
     def do_update(self, address=""):
         yield self.registration.update(address=address)
-        say("updated", at_ns=now())
+        emit("updated", at_ns=now())
 
     def do_deregister(self):
         yield self.registration.deregister()
-        say("deregistered", at_ns=now())
+        emit("deregistered", at_ns=now())
 
     def do_discover(self, name=""):
         found = yield self.client.discover(name)
-        say("instances", instances=" ".join(f"{it.id}={it.address}{tags(it)}" for it in found), revision=found.revision)
+        emit(
+            "instances", instances=" ".join(f"{it.id}={it.address}{tags(it)}" for it in found), revision=found.revision
+        )
 
     def do_pick(self, name=""):
         view = self.client.service_view(name)
         yield view.wait_synced(min_instances=1, timeout=None)
         instance = view.pick()
-        say("picked", id=instance.id, address=instance.address, at_ns=now())
+        emit("picked", id=instance.id, address=instance.address, at_ns=now())
 
     def do_watch_service(self, name=""):
-        self.watching = self.client.watch_service(name, told)
+        self.watching = self.client.watch_service(name, report)

@@ -40,10 +40,10 @@ def test_what_is_below_a_key_does_not_include_its_neighbours(client, run, prefix
     assert client.below("user/1/") == below
     assert client.kv.list(client.below()).count == 5
 
-    async def story(client):
+    async def scenario(client):
         assert client.below("user", "1") == below
 
-    run(story)
+    run(scenario)
 
 
 def test_the_default_prefix_is_that_of_go(endpoint):
@@ -95,11 +95,11 @@ def test_every_setting_is_tried_with_a_wrong_type():
     assert settings | parts == set(WRONG_TYPES)
 
 
-def test_an_invalid_endpoint_or_text_is_named():
+def test_an_invalid_endpoint_or_string_is_named():
     with pytest.raises(TypeError, match=r"endpoints\[1\] must be str, not int"):
         Client(("127.0.0.1:1", 2))
     for name in ("prefix", "username", "password"):
-        with pytest.raises(InvalidArgumentError, match=f"{name}: is no text") as caught:
+        with pytest.raises(InvalidArgumentError, match=f"{name}: is not UTF-8") as caught:
             Client("127.0.0.1:1", **{name: "hush\ud800"})
         assert "hush" not in str(caught.value)
     with pytest.raises(InvalidArgumentError, match="user name and password are settings of their own") as caught:
@@ -214,7 +214,7 @@ def test_an_operation_without_references_is_cancelled(client, other, contenders,
         assert len(contenders("k")) == 1
 
 
-def test_a_client_tells_its_state_and_its_figures(endpoint, prefix):
+def test_a_client_reports_its_status_and_its_metrics(endpoint, prefix):
     with gocore_etcd.Client(endpoint, prefix=prefix) as client, client.lock("jobs") as lock:
         status = client.status()
         assert status["connected"]

@@ -112,12 +112,12 @@ def test_an_async_load_runs_in_the_loop_of_the_manager(place):
         async def load(self, **options):
             return {"loop": id(asyncio.get_running_loop()), **(await super().load(**options)).nested()}
 
-    async def story():
+    async def scenario():
         settings = aio_config.Manager("app", {}, source=InLoop(place.path, "app"))
         assert await settings.read() == {"loop": id(asyncio.get_running_loop()), "a": 1}
 
     place.write("a: 1")
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
 def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(place):
@@ -141,14 +141,14 @@ def test_an_exception_in_an_async_change_handler_reaches_on_error(place):
         await asyncio.sleep(0)
         raise RuntimeError("cannot bind")
 
-    async def story():
+    async def scenario():
         settings, errors = aio_config.Manager("app", {"a": 0}, path=place.path), asyncio.Queue()
         settings.on_change(handler)
         settings.on_error(errors.put_nowait)
         await settings.write({"a": 1})
         assert "cannot bind" in str(await asyncio.wait_for(errors.get(), 30))
 
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
 def test_system_exit_in_a_change_handler_is_reported(place):

@@ -45,7 +45,7 @@ def test_higher_layers_win(manager, place, client, monkeypatch):
     assert settings.read() == Settings(Server(5, ["file"]), Level.INFO, 4, 0.3)
 
 
-def test_text_from_the_environment_has_the_type_of_the_field_or_of_the_default(manager, monkeypatch):
+def test_a_string_from_the_environment_has_the_type_of_the_field_or_of_the_default(manager, monkeypatch):
     monkeypatch.setenv("APP_SERVER_PORT", "9090")
     monkeypatch.setenv("APP_SERVER_HOSTS", "[a, '1']")
     monkeypatch.setenv("APP_MAX_SIZE", "7")
@@ -112,12 +112,12 @@ def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, manage
 
 
 def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, place):
-    settings, heard = manager(), queue.SimpleQueue()
-    settings.on_change(lambda *_: heard.put("change"))
-    settings.on_error(heard.put)
+    settings, received = manager(), queue.SimpleQueue()
+    settings.on_change(lambda *_: received.put("change"))
+    settings.on_error(received.put)
     place.write("ratio: 0.5")
     settings.start_watch()
-    assert heard.get(timeout=60) == "change"
+    assert received.get(timeout=60) == "change"
     settings.reset()
     assert settings.get() == Settings()
     place.write("ratio: 0.6")
@@ -125,15 +125,15 @@ def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, place):
     change = events_of(settings.on_change)
     settings.write(Settings(ratio=0.7))
     assert change()[1].ratio == 0.7
-    assert heard.empty()
+    assert received.empty()
 
 
 def test_a_manager_without_references_is_deleted_unless_it_watches(place, until):
     class Handler:
         def __call__(self, old, new):
-            heard.put(new.ratio)
+            received.put(new.ratio)
 
-    heard = queue.SimpleQueue()
+    received = queue.SimpleQueue()
     for watches in (False, True):
         settings, handler = config.Manager("app", Settings(), path=place.path), Handler()
         settings.on_change(handler)
@@ -144,7 +144,7 @@ def test_a_manager_without_references_is_deleted_unless_it_watches(place, until)
         gc.collect()
         if watches:
             place.write("ratio: 0.5")
-            assert heard.get(timeout=60) == 0.5
+            assert received.get(timeout=60) == 0.5
             stop()()
         until(lambda gone=gone: gc.collect() is not None and gone() is None)
 

@@ -1,4 +1,4 @@
-"""What people give a configuration arrives as it is: names, texts, variants, and what others have written."""
+"""Values survive a round trip through a configuration: names, strings, variants, and what others have written."""
 
 import dataclasses
 import typing
@@ -91,7 +91,7 @@ def test_names_with_dots_that_older_versions_have_stored_are_not_taken_for_parts
     assert ignored == {"apps.org.app", "apps.old.size"}
 
 
-def test_an_update_is_made_again_if_somebody_else_was_first(client):
+def test_an_update_is_made_again_if_another_client_was_first(client):
     def manager():
         return config.Manager("app", {"count": 0, "name": "a"}, source=client.config_source("app"))
 
@@ -149,12 +149,14 @@ def test_variables_are_found_by_their_words_and_named_in_errors(manager, monkeyp
         ("database: {maxConns: 08}", Service(database=Database(maxConns=8))),
     ],
 )
-def test_a_pydantic_model_gets_texts_as_they_are_written_and_null_for_an_optional_part(manager, place, text, expected):
+def test_a_pydantic_model_gets_strings_as_they_are_written_and_null_for_an_optional_part(
+    manager, place, text, expected
+):
     place.write(text)
     assert manager(Service()).read() == expected
 
 
-def test_a_map_in_place_of_a_text_is_refused_by_a_model_too(manager, place):
+def test_a_map_in_place_of_a_string_is_refused_by_a_model_too(manager, place):
     place.write("names: [{a: hush}]")
     with pytest.raises(MalformedError, match=r"names\.0: .*string") as caught:
         manager(Service()).read()

@@ -25,7 +25,7 @@ def test_loading_without_a_stored_document_is_a_not_found_error(source):
 
 
 @each_api
-def test_a_conditional_save_fails_if_somebody_else_has_saved(client, other):
+def test_a_conditional_save_fails_if_another_client_has_saved(client, other):
     ours, theirs = client.config_source("billing"), other.config_source("billing")
     first = ours.save({"owner": "us"}, if_revision=0)
     document = theirs.load()
@@ -89,11 +89,11 @@ def test_a_program_without_a_client_ends_while_it_watches_a_file(script, tmp_pat
         f"""
         import queue
         from gocore_etcd import FileSource
-        heard = queue.SimpleQueue()
+        received = queue.SimpleQueue()
         source = FileSource({os.fspath(tmp_path)!r})
-        source.watch(heard.put)
+        source.watch(received.put)
         iterated = source.watch()
-        print(heard.get(timeout=60).document, iterated.next(timeout=60).document)
+        print(received.get(timeout=60).document, iterated.next(timeout=60).document)
         """,
         "-W",
         "error",

@@ -147,7 +147,7 @@ def test_what_etcd_cannot_keep_apart_is_refused_before_anything_is_written(clien
         source.load()
 
 
-def test_an_object_that_is_no_plain_value_is_a_type_error_with_its_path():
+def test_an_object_that_is_not_a_plain_value_is_a_type_error_with_its_path():
     for value, path in (({"a": {"b": b"x"}}, r"a\.b.*bytes"), ({"a": [object()]}, r"a\[0\].*object")):
         with pytest.raises(TypeError, match=path):
             Document(value)

@@ -139,7 +139,7 @@ def test_connection_errors_and_timeouts_are_failures(error, is_failure):
     assert any(map(service_call.is_failure, service_call.causes(error, None))) == is_failure
 
 
-def test_a_second_try_does_not_answer_for_the_first(view, three):
+def test_a_second_try_is_not_blamed_for_the_failure_of_the_first(view, three):
     try:
         with view.call(where={"zone": "b"}):
             raise ConnectionResetError
@@ -165,7 +165,7 @@ def test_without_an_instance_or_an_open_view_a_call_does_not_run(client, view):
 
 
 def test_calls_in_asyncio(run):
-    async def story(client):
+    async def scenario(client):
         await client.register(instance(1))
         await client.register(instance(2))
         async with client.service_view("shop") as view:
@@ -176,4 +176,4 @@ def test_calls_in_asyncio(run):
             with view.call() as picked:
                 assert picked.id == view.pick().id == "2"
 
-    run(story)
+    run(scenario)

@@ -66,13 +66,13 @@ def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, can
 
 @each_api
 def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
-    heard, states = queue.SimpleQueue(), []
+    received, states = queue.SimpleQueue(), []
 
     def until_heard(state):
         while not states or states[-1] != state:
-            states.append(heard.get(timeout=60))
+            states.append(received.get(timeout=60))
 
-    with client.candidacy("k", "me", ttl=TTL, handler=heard.put) as candidacy:
+    with client.candidacy("k", "me", ttl=TTL, handler=received.put) as candidacy:
         first = _until_leading(candidacy)
         # A slow consumer may miss earlier states.
         until_heard(first)

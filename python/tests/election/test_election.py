@@ -51,12 +51,12 @@ def test_invalid_arguments_are_refused_by_name(client, candidates):
 
 @each_api
 def test_observers_get_each_leader_and_proclamation_and_none_between(client, other):
-    heard = queue.SimpleQueue()
-    with client.observe("k") as leaders, client.observe("k", heard.put):
+    received = queue.SimpleQueue()
+    with client.observe("k") as leaders, client.observe("k", received.put):
 
         def following():
             leader = leaders.next(timeout=60)
-            assert heard.get(timeout=60) == leader
+            assert received.get(timeout=60) == leader
             return leader
 
         assert following() is None, "nobody was ever a candidate"
@@ -87,20 +87,22 @@ def test_an_observation_of_a_leadership_outlives_the_leadership(client, other):
 @each_api
 def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, endpoint, prefix, other, caplog):
     foreign = other.key("elections", "k", "foreign")
-    heard = queue.SimpleQueue()
+    received = queue.SimpleQueue()
     with api.Client(endpoint, prefix=prefix) as client:
-        leaders, _ = client.observe("k"), client.observe("k", heard.put)
-        assert leaders.next(timeout=60) is heard.get(timeout=60) is None
+        leaders, _ = client.observe("k"), client.observe("k", received.put)
+        assert leaders.next(timeout=60) is received.get(timeout=60) is None
         other.kv.put(foreign, b"\xff\xfe")
         with pytest.raises(MalformedError, match=r"token.*foreign"):
             leaders.next(timeout=60)
         with pytest.raises(MalformedError, match="foreign"):
             client.leader("k")
         other.kv.put(foreign, b"readable")
-        assert leaders.next(timeout=60) == heard.get(timeout=60) == client.leader("k")
-        told = [each.message for each in caplog.records if each.message.startswith("the source reported an error: ")]
-        assert len(told) == 1, "a handler's is logged, once"
-        assert "foreign" in told[0]
+        assert leaders.next(timeout=60) == received.get(timeout=60) == client.leader("k")
+        messages = [
+            each.message for each in caplog.records if each.message.startswith("the source reported an error: ")
+        ]
+        assert len(messages) == 1, "a handler's is logged, once"
+        assert "foreign" in messages[0]
         other.kv.put(foreign, b"\xff")
         with pytest.raises(MalformedError):
             leaders.next(timeout=60)
@@ -110,9 +112,9 @@ def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, end
 
 
 def test_an_observation_knows_whether_it_is_current(client, until):
-    leaders, heard = client.observe("k"), queue.SimpleQueue()
-    observer = client.observe("k", heard.put)
-    assert next(leaders) is heard.get(timeout=60) is None
+    leaders, received = client.observe("k"), queue.SimpleQueue()
+    observer = client.observe("k", received.put)
+    assert next(leaders) is received.get(timeout=60) is None
     until(lambda: leaders.is_current() and observer.is_current())
     observer.cancel()
     leaders.close()

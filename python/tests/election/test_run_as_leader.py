@@ -20,7 +20,7 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
 
     @client.run_as_leader("k", "me", ttl=TTL)
     def work(leadership, first, *, second):
-        """Say what is the work."""
+        """The docstring of the work."""
         kept.append(leadership)
         assert leadership.is_leader()
         assert other.leader("k").token == leadership.token
@@ -28,7 +28,7 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
 
     assert work(1, second=2) == 3
     assert candidates("k") == [], "it has resigned"
-    assert work.__doc__ == "Say what is the work."
+    assert work.__doc__ == "The docstring of the work."
 
 
 @each_api
@@ -48,9 +48,9 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, cand
         return AGAIN if len(turns) < 4 else None
 
     assert work() is None
-    (first, _), (second, begun), _, (_, last) = turns
+    (first, _), (second, started), _, (_, last) = turns
     assert first < between[0] < second
-    assert last - begun >= 0.9 * (0.05 + 0.1)
+    assert last - started >= 0.9 * (0.05 + 0.1)
 
 
 def test_there_is_no_pause_after_a_long_run():
@@ -126,7 +126,7 @@ def test_another_exception_after_a_loss_is_passed_on(client, steal):
 
 @each_api
 def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_is_available(api, etcd, monkeypatch):
-    monkeypatch.setattr(block_exit, "LIMIT", 0.5)
+    monkeypatch.setattr(block_exit, "TIMEOUT", 0.5)
     with api.Client(etcd.endpoint, request_timeout=1) as client:
 
         @client.run_as_leader("k", "me", ttl=60)
@@ -171,7 +171,11 @@ def stuck(api, etcd, until, caplog):
     thread = threading.Thread(target=run)
     thread.start()
     # The loggers of the core's records have longer names.
-    until(lambda: any("election.resign: " in said for name, _, said in caplog.record_tuples if name == "gocore_etcd"))
+    until(
+        lambda: any(
+            "election.resign: " in message for name, _, message in caplog.record_tuples if name == "gocore_etcd"
+        )
+    )
 
     def end():
         thread.join(60)

@@ -12,7 +12,7 @@ SOON = 60
 
 
 def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
-    async def story(client):
+    async def scenario(client):
         tokens, running = [], 0
         endings = ["is cancelled", "swallows", "returns a value", "is refused", "done"]
 
@@ -43,11 +43,11 @@ def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
         assert tokens == sorted(set(tokens))
         assert len(tokens) == 5
 
-    run(story)
+    run(scenario)
 
 
 def test_an_exception_of_cancelled_work_is_raised(run, steal):
-    async def story(client):
+    async def scenario(client):
         @client.run_as_leader("k", "me", ttl=30)
         async def work(leadership, error):
             try:
@@ -61,11 +61,11 @@ def test_an_exception_of_cancelled_work_is_raised(run, steal):
                 await work(error)
             assert caught.value is error
 
-    run(story)
+    run(scenario)
 
 
 def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
-    async def story(client):
+    async def scenario(client):
         working, ended, limits = asyncio.Event(), [], []
 
         @client.run_as_leader("k", "me", ttl=30)
@@ -91,11 +91,11 @@ def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
                 await work()
         assert ended == ["work"] * 2
 
-    run(story)
+    run(scenario)
 
 
 def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, steal):
-    async def story(client):
+    async def scenario(client):
         lost = asyncio.Event()
 
         @client.run_as_leader("k", "me", ttl=30)
@@ -114,11 +114,11 @@ def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, steal):
         with pytest.raises(asyncio.CancelledError):
             await running
 
-    run(story)
+    run(scenario)
 
 
 def test_work_that_resigns_by_itself_is_not_cancelled(run):
-    async def story(client):
+    async def scenario(client):
         @client.run_as_leader("k", "me", ttl=TTL)
         async def work(leadership):
             await leadership.resign()
@@ -127,11 +127,11 @@ def test_work_that_resigns_by_itself_is_not_cancelled(run):
 
         assert await work() == "done"
 
-    run(story)
+    run(scenario)
 
 
 def test_closing_the_client_cancels_the_work(endpoint, prefix):
-    async def story():
+    async def scenario():
         client = await aio.Client(endpoint, prefix=prefix)
         working, cancelled = asyncio.Event(), asyncio.Event()
 
@@ -150,13 +150,13 @@ def test_closing_the_client_cancels_the_work(endpoint, prefix):
             await asyncio.wait_for(running, SOON)
         assert cancelled.is_set()
 
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
 def test_a_run_that_cannot_resign_can_be_cancelled(proxied, prefix):
     _, proxy = proxied
 
-    async def story():
+    async def scenario():
         async with aio.Client(proxy.endpoint, prefix=prefix, request_timeout=60) as client:
             ended = asyncio.Event()
 
@@ -175,4 +175,4 @@ def test_a_run_that_cannot_resign_can_be_cancelled(proxied, prefix):
                 await asyncio.wait_for(running, SOON)
             proxy.release()
 
-    asyncio.run(story())
+    asyncio.run(scenario())

@@ -53,7 +53,7 @@ def test_keys_and_values_are_str_or_bytes(client):
         client.kv.get(7)
     with pytest.raises(InvalidArgumentError, match=r"kv\.get: invalid argument: key"):
         client.kv.get("")
-    with pytest.raises(InvalidArgumentError, match="is no text"):
+    with pytest.raises(InvalidArgumentError, match="is not UTF-8"):
         client.kv.get("\ud800")
 
 
@@ -106,7 +106,7 @@ def nested(depth):
 
 
 @pytest.mark.parametrize(
-    ("error", "said", "call"),
+    ("error", "message", "call"),
     [
         (InvalidArgumentError, "end", lambda kv: kv.list(Range.between("b", "a"))),
         (InvalidArgumentError, "limit", lambda _: Range.prefix("a", limit=-1)),
@@ -128,8 +128,8 @@ def nested(depth):
         (InvalidArgumentError, "lease: does not fit into 64 bits", lambda kv: kv.put("/a", "b", lease=2**70)),
     ],
 )
-def test_a_bad_argument_is_refused_by_name(client, error, said, call):
-    with pytest.raises(error, match=said):
+def test_a_bad_argument_is_refused_by_name(client, error, message, call):
+    with pytest.raises(error, match=message):
         call(client.kv)
 
 
@@ -177,7 +177,7 @@ def test_a_transaction_evaluates_every_comparison(client):
 
 
 @each_api
-def test_a_time_limit_reports_whether_a_write_may_have_been_applied(proxied):
+def test_a_timeout_reports_whether_a_write_may_have_been_applied(proxied):
     client, proxy = proxied
     lock, leadership = client.lock("k", ttl=60), client.campaign("k", "me", ttl=60)
     instance, source = client.register(Descriptor("shop", "1", "h:1"), ttl=60), client.config_source("app")
@@ -202,7 +202,7 @@ def test_a_time_limit_reports_whether_a_write_may_have_been_applied(proxied):
     proxy.release()
 
 
-def test_a_time_limit_is_seconds_a_timedelta_none_or_nothing(client):
+def test_a_timeout_is_seconds_a_timedelta_none_or_nothing(client):
     for timeout in (None, 0, 5, 2.5, timedelta(seconds=5)):
         assert client.kv.get("/none", timeout=timeout) is None
     for timeout in (-1, float("nan"), float("inf"), timedelta(seconds=-1)):

@@ -85,7 +85,7 @@ def test_a_key_is_created_once_and_can_be_awaited(client, other):
 
 
 @each_api
-def test_a_lock_and_a_leadership_say_how_long_they_remain(client):
+def test_a_lock_and_a_leadership_report_how_long_they_remain(client):
     for held in (client.lock("a", ttl=60), client.campaign("a", "me", ttl=60)):
         with held:
             assert 0 < held.remaining() < 60

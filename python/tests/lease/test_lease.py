@@ -37,20 +37,20 @@ def test_operations_and_comparisons_take_a_lease_itself(client):
 def test_a_handler_is_called_for_the_loss_of_a_lease_and_not_for_its_release(client, etcd):
     # A loss is noticed at the next renewal, after a third of the TTL.
     lease, other = client.lease(5), client.lease(60)
-    heard = queue.SimpleQueue()
-    lease.on_lost(lambda: heard.put("lost"))
-    other.on_lost(lambda: heard.put("released"))
+    received = queue.SimpleQueue()
+    lease.on_lost(lambda: received.put("lost"))
+    other.on_lost(lambda: received.put("released"))
     assert not lease.wait_lost(timeout=0.05)
     assert lease.loss_reason is None
     other.release()
     etcd.expire(lease.id)
     assert lease.wait_lost(timeout=60)
-    assert heard.get(timeout=60) == "lost"
+    assert received.get(timeout=60) == "lost"
     assert lease.loss_reason is LossReason.DELETED
     with pytest.raises(LostError), lease:
         pytest.fail("the body runs with a lease that has ended")
     lease.release()
-    assert heard.empty()
+    assert received.empty()
 
 
 @each_api

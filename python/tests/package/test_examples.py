@@ -36,14 +36,14 @@ class Example:
         return self._lines.get(timeout=60)
 
     def rest(self):
-        """Wait until it ends well, and return the other lines."""
+        """Wait until it exits with code 0, and return the other lines."""
         lines = list(iter(self.line, None))
-        complaints = self.process.stderr.read().splitlines()
-        assert self.process.wait(60) == 0, complaints
+        stderr = self.process.stderr.read().splitlines()
+        assert self.process.wait(60) == 0, stderr
         # In development mode, asyncio reports every step of more than 100 ms. That only depends on the machine. The log
         # also reports the invalid configuration that the test writes.
         known = ("Executing <", "gocore_etcd: the configuration in force stays ")
-        assert [line for line in complaints if not line.startswith(known)] == []
+        assert [line for line in stderr if not line.startswith(known)] == []
         return lines
 
     def terminate(self):
@@ -76,10 +76,10 @@ def both(name):
 
 @both("lock")
 def test_lock(start, name):
-    told = start(name).rest()
-    assert told[:2] == ["waiting for the lock", "holding /go-core/locks/jobs/report"]
-    assert told[2].startswith("the report was written at revision ")
-    assert told[3:] == ["unlocked"]
+    output = start(name).rest()
+    assert output[:2] == ["waiting for the lock", "holding /go-core/locks/jobs/report"]
+    assert output[2].startswith("the report was written at revision ")
+    assert output[3:] == ["unlocked"]
 
 
 @both("job")
@@ -92,12 +92,12 @@ def test_election(start, name):
     # Leader and observer are connected only by etcd. The leader resigns after a second, which may be too short for the
     # observer on a busy machine.
     for _ in range(5):
-        told = start(name).rest()
-        if any(line.endswith(" leads") for line in told):
+        output = start(name).rest()
+        if any(line.endswith(" leads") for line in output):
             break
     else:
-        pytest.fail(f"the observer sees nobody: {told}")
-    done = [line for line in told if not line.startswith("process ") and line != "nobody leads"]
+        pytest.fail(f"the observer sees nobody: {output}")
+    done = [line for line in output if not line.startswith("process ") and line != "nobody leads"]
     assert (done[0], done[2:]) == ("leading", ["resigned"])
     assert done[1].startswith("the report was written at revision ")
 
@@ -111,10 +111,10 @@ def test_watch(start, name, endpoint, etcd_client, until):
     kv.put("/go-core/flags/new", "on")
     kv.delete("/go-core/flags/old")
     kv.put("/go-core/flags/end", "")
-    told = example.rest()
+    output = example.rest()
     changes = ["/go-core/flags/new = on", "/go-core/flags/old is gone", "/go-core/flags/end = "]
-    assert [line for line in told if "/flags/" in line] == changes
-    assert "flags: 1" in told
+    assert [line for line in output if "/flags/" in line] == changes
+    assert "flags: 1" in output
 
 
 @pytest.mark.parametrize(("name", "instance"), [("discovery", "registry"), ("discovery_async", "registry_async")])
@@ -123,8 +123,8 @@ def test_discovery_follows_an_instance_until_it_has_gone(start, name, instance, 
     # The watches on the instance's own key, of the finder's view and of its events.
     until(lambda: watchers(endpoint) == 3)
     serving.terminate()
-    told = serving.rest()
-    assert (told[0], told[-1]) == ("registered as /go-core/services/billing/billing-1", "deregistered")
+    output = serving.rest()
+    assert (output[0], output[-1]) == ("registered as /go-core/services/billing/billing-1", "deregistered")
     assert finder.rest() == [
         "waiting for an instance",
         "a request would go to 10.0.0.5:8080",

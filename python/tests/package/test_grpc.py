@@ -13,7 +13,7 @@ EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
 
 @pytest.fixture
 def start(etcd):
-    """Start an example. Return the process, whose output is text."""
+    """Start an example. Return the process, whose output is decoded."""
     started = []
 
     def start(name):
@@ -40,8 +40,8 @@ def test_calls_continue_while_an_instance_dies_and_a_new_one_gets_its_share(star
     comes, new = serving()
     assert client.stdout.readline() == f"{new} has answered\n"
     client.terminate()
-    told, complaints = client.communicate(timeout=60)
-    assert told.endswith(" calls of 3 instances, 0 failed\n"), complaints
+    output, stderr = client.communicate(timeout=60)
+    assert output.endswith(" calls of 3 instances, 0 failed\n"), stderr
     for process in (stays, comes):
         process.terminate()
         assert process.communicate(timeout=60) == ("ended\n", "")

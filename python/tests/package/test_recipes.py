@@ -57,7 +57,7 @@ def needs(tmp_path):
 
 
 def get(port, path):
-    """Return the status of a page, or None if nobody answers."""
+    """Return the status of a page, or None if the connection fails."""
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
         try:
             connection.request("GET", path)
@@ -188,9 +188,9 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
     until(lambda: etcd_client.discover(service, timeout=60))
     etcd.stop()
     assert [get(port, "/docs") for _ in range(4)] == [200] * 4
-    said = finish(process)
-    assert "Traceback" not in said
-    assert "error" not in said.lower().replace("(os error", "")
+    output = finish(process)
+    assert "Traceback" not in output
+    assert "error" not in output.lower().replace("(os error", "")
     # uvicorn raises the signal again after its shutdown.
     assert process.returncode in {0, -signal.SIGTERM}
 
@@ -222,10 +222,10 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
     with etcd_client.lock("invoices/ann"):
         send = "import shop; shop.send_invoice.delay('ann'); shop.send_invoice.delay('bob')"
         subprocess.run([sys.executable, "-W", "ignore", "-c", send], cwd=tmp_path, env=os.environ | broker, check=True)
-        said = []
-        while "Retry in 10s" not in "".join(said):
-            said.append(worker.stdout.readline())
-            assert said[-1], "".join(said)
+        output = []
+        while "Retry in 10s" not in "".join(output):
+            output.append(worker.stdout.readline())
+            assert output[-1], "".join(output)
         until(lambda: etcd_client.kv.get(etcd_client.key("invoices", "bob")))
     assert etcd_client.kv.get(etcd_client.key("invoices", "ann")) is None
     etcd.stop()

@@ -31,8 +31,8 @@ def tests(tmp_path):
     return tests
 
 
-def test_each_test_begins_without_keys_and_without_the_failures_of_the_one_before(tests):
-    code, said = tests(
+def test_each_test_starts_without_keys_and_without_the_failures_of_the_one_before(tests):
+    code, output = tests(
         block("testing.md", "Python with pytest")
         + """
 import pytest
@@ -48,11 +48,11 @@ def test_it(etcd, etcd_client, failure):
             etcd_client.kv.get("/apps/a", timeout=0.2)
 """
     )
-    assert code == 0, said
+    assert code == 0, output
 
 
 def test_the_registrations_of_a_failed_test_do_not_come_back(tests):
-    _, said = tests(
+    _, output = tests(
         """
 import asyncio
 from gocore_etcd import Client, Descriptor, RegistrationState, aio
@@ -75,7 +75,7 @@ def test_the_next(etcd):
     assert client.discover("billing") == []
 """
     )
-    assert "1 failed, 1 passed" in said, said
+    assert "1 failed, 1 passed" in output, output
 
 
 def test_the_history_can_be_removed_twice(etcd, etcd_client):
@@ -131,13 +131,13 @@ def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run):
     with pytest.raises(LookupError, match="there is no lease 12345"):
         etcd.expire(12345)
 
-    async def story(client):
+    async def scenario(client):
         held = await client.lock("jobs")
         assert isinstance(held, aio.Lock)
         etcd.expire(held)
         assert await held.wait_lost(timeout=60)
 
-    run(story)
+    run(scenario)
 
 
 def test_the_lock_of_another_program_expires_by_its_key(etcd, etcd_client):
@@ -149,7 +149,7 @@ def test_the_lock_of_another_program_expires_by_its_key(etcd, etcd_client):
     waiting.resign()
 
 
-def test_a_cluster_goes_on_without_its_leader(etcd_cluster):
+def test_a_cluster_continues_without_its_leader(etcd_cluster):
     first = etcd_cluster.leader()
     with Client(etcd_cluster.endpoint) as client:
         client.kv.put("/k", "v")
@@ -165,7 +165,7 @@ def test_a_cluster_goes_on_without_its_leader(etcd_cluster):
 
 
 def test_without_an_etcd_only_tests_that_use_it_fail_and_say_how_to_get_one(tests):
-    code, said = tests(
+    code, output = tests(
         """
 import sys
 
@@ -179,16 +179,19 @@ def test_it(etcd):
         PATH="",
     )
     assert code == 1
-    assert "1 passed, 1 error" in said
-    assert "there is no etcd on the PATH: install one" in said
-    assert "Traceback" not in said
+    assert "1 passed, 1 error" in output
+    assert "there is no etcd on the PATH: install one" in output
+    assert "Traceback" not in output
 
 
-def test_it_says_why_an_etcd_does_not_start(tmp_path, monkeypatch):
+def test_it_reports_why_an_etcd_does_not_start(tmp_path, monkeypatch):
     broken = tmp_path / "etcd"
     broken.write_text("#!/bin/sh\necho 'the disk is full' >&2; exit 1\n")
     broken.chmod(0o755)
-    for program, why in {"/none/etcd": "/none/etcd is no program", str(broken): "ended: the disk is full"}.items():
+    for program, why in {
+        "/none/etcd": "/none/etcd is not an executable",
+        str(broken): "ended: the disk is full",
+    }.items():
         monkeypatch.setenv("ETCD_BIN", program)
         with pytest.raises(RuntimeError, match=why):
             Etcd()
@@ -203,7 +206,7 @@ def _runs(pid):
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
 @pytest.mark.parametrize("killed", ["tests", "supervisor"])
-def test_etcd_ends_with_the_process_of_the_tests_even_if_that_is_killed(until, killed):
+def test_etcd_exits_with_the_process_of_the_tests_even_if_that_is_killed(until, killed):
     # A forked child still has the pipes, and the thread that has started etcd has ended.
     program = """
 import os, threading, time

@@ -49,14 +49,14 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
 
 
 def test_a_health_check_in_asyncio_may_be_a_plain_function(run):
-    async def story(client):
+    async def scenario(client):
         states = asyncio.Queue()
         async with client.register(INSTANCE, check=lambda: False, check_interval=0.01) as registration:
             registration.on_state(states.put)
             while await states.get() is not RegistrationState.PAUSED:
                 pass
 
-    run(story)
+    run(scenario)
 
 
 @each_api
@@ -80,7 +80,7 @@ def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, oth
 
 
 def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):
-    async def story(client):
+    async def scenario(client):
         blocks, paused = threading.Event(), asyncio.Event()
 
         def check():
@@ -98,11 +98,11 @@ def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other)
                 await paused.wait()
                 blocks.clear()
 
-    run(story)
+    run(scenario)
 
 
 def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(run):
-    async def story(client):
+    async def scenario(client):
         calls, states = itertools.count(), asyncio.Queue()
 
         async def check():
@@ -113,7 +113,7 @@ def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(ru
             while await states.get() is not RegistrationState.REGISTERED:
                 pass
 
-    run(story)
+    run(scenario)
 
 
 def test_what_cannot_be_a_health_check_is_refused(client):

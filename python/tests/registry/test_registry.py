@@ -86,15 +86,15 @@ def test_an_update_changes_what_it_names_and_keeps_the_lease(client, stored):
 @each_api
 def test_the_newer_registration_of_an_id_wins_unless_it_is_exclusive(client, other, stored):
     older = client.register(INSTANCE, exclusive=True)
-    heard, newest = queue.SimpleQueue(), dataclasses.replace(INSTANCE, address="newer")
-    older.on_state(heard.put)
+    received, newest = queue.SimpleQueue(), dataclasses.replace(INSTANCE, address="newer")
+    older.on_state(received.put)
     for each in (client, other):
         with pytest.raises(AlreadyExistsError, match=r"registry\.register.*key="):
             each.register(newest, exclusive=True)
     assert older.state is RegistrationState.REGISTERED
     with other.register(newest) as newer:
         # A slow handler may miss earlier states.
-        while heard.get(timeout=60) is not RegistrationState.CONFLICT:
+        while received.get(timeout=60) is not RegistrationState.CONFLICT:
             pass
         assert older.state is RegistrationState.CONFLICT
         with pytest.raises(ConflictError, match="key="):
@@ -102,7 +102,7 @@ def test_the_newer_registration_of_an_id_wins_unless_it_is_exclusive(client, oth
         with pytest.raises(ConflictError, match=r"registration\.enter.*key="), older:
             pytest.fail("the body ran without a registration")
         older.deregister()
-        assert heard.get(timeout=60) is RegistrationState.DEREGISTERED
+        assert received.get(timeout=60) is RegistrationState.DEREGISTERED
         assert b"newer" in stored(newer).value
         assert newer.state is RegistrationState.REGISTERED
 
@@ -146,7 +146,7 @@ def test_wrong_arguments_are_refused_by_name_and_change_nothing(client):
 
 
 @each_api
-def test_a_registration_can_begin_in_the_background(proxied, other, until):
+def test_a_registration_can_start_in_the_background(proxied, other, until):
     client, proxy = proxied
     proxy.hold()
     registration = client.register(INSTANCE, background=True)

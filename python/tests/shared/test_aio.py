@@ -15,7 +15,7 @@ from gocore_etcd import Client, ClosedError, WrongContextError, aio
 
 
 def test_a_client_connects_when_it_is_awaited_or_entered(endpoint):
-    async def story():
+    async def scenario():
         client = aio.Client(endpoint)
         with pytest.raises(WrongContextError, match="await"):
             client.key("a")
@@ -28,11 +28,11 @@ def test_a_client_connects_when_it_is_awaited_or_entered(endpoint):
             await client.kv.get("/k")
         await client.close()
 
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
 def test_tasks_that_connect_a_client_at_the_same_time_share_the_connection(endpoint, prefix):
-    async def story():
+    async def scenario():
         client = aio.Client(endpoint, prefix=prefix)
 
         async def take(number):
@@ -43,11 +43,11 @@ def test_tasks_that_connect_a_client_at_the_same_time_share_the_connection(endpo
         await client.close()
         assert not any(lock.is_held() for lock in locks)
 
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
 def test_closing_while_it_connects_leaves_nothing_open(endpoint):
-    async def story():
+    async def scenario():
         client = aio.Client(endpoint)
 
         async def connect():
@@ -64,11 +64,11 @@ def test_closing_while_it_connects_leaves_nothing_open(endpoint):
         assert client._handle is None
         assert "closed" in repr(client)
 
-    asyncio.run(story())
+    asyncio.run(scenario())
 
 
-def test_a_time_limit_around_a_lost_lock_stays_a_time_limit(run, steal):
-    async def story(client):
+def test_a_timeout_around_a_lost_lock_stays_a_timeout(run, steal):
+    async def scenario(client):
         with pytest.raises(TimeoutError) as caught:
             async with asyncio.timeout(None) as limit:
                 async with client.lock("k", ttl=10) as lock:
@@ -78,11 +78,11 @@ def test_a_time_limit_around_a_lost_lock_stays_a_time_limit(run, steal):
         assert not isinstance(caught.value, gocore_etcd.EtcdError)
         assert "lost" in caught.value.__cause__.__notes__[0]
 
-    run(story)
+    run(scenario)
 
 
-def test_a_call_that_is_not_awaited_says_so(run):
-    async def story(client):
+def test_a_call_that_is_not_awaited_warns(run):
+    async def scenario(client):
         with pytest.warns(RuntimeWarning, match="never awaited or entered"):
             client.lock("k")
             gc.collect()
@@ -93,7 +93,7 @@ def test_a_call_that_is_not_awaited_says_so(run):
         with pytest.raises(RuntimeError, match="already"):
             await pending
 
-    run(story)
+    run(scenario)
 
 
 CALLS = {
@@ -109,7 +109,7 @@ def test_a_task_can_be_created_from_every_call(run, call):
         async with held:
             pass
 
-    async def story(client):
+    async def scenario(client):
         async with asyncio.TaskGroup() as group:
             task = group.create_task(call(client), name="mine")
             assert "mine" in repr(task)
@@ -121,13 +121,13 @@ def test_a_task_can_be_created_from_every_call(run, call):
         loop = asyncio.get_running_loop()
         await close(await asyncio.to_thread(asyncio.run_coroutine_threadsafe(call(client), loop).result))
 
-    run(story)
+    run(scenario)
 
 
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
 @pytest.mark.parametrize("turns", [0, 1])
 def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run, call, turns):
-    async def story(client):
+    async def scenario(client):
         task = asyncio.create_task(call(client))
         for _ in range(turns):
             await asyncio.sleep(0)
@@ -137,11 +137,11 @@ def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run, call, turn
         del task
         gc.collect()
 
-    run(story)
+    run(scenario)
 
 
 def test_the_state_of_a_task_can_be_seen(run, client):
-    async def story(other):
+    async def scenario(other):
         waiting = asyncio.create_task(other.lock("k", ttl=60))
         await asyncio.sleep(0)
         assert inspect.getcoroutinestate(waiting.get_coro()) == inspect.CORO_SUSPENDED
@@ -150,7 +150,7 @@ def test_the_state_of_a_task_can_be_seen(run, client):
         waiting.cancel()
 
     with client.lock("k", ttl=30):
-        run(story)
+        run(scenario)
 
 
 def test_a_client_outlives_the_loops_it_is_used_in(endpoint, prefix):
@@ -180,10 +180,10 @@ async def _get(client, lock):
     return await client.kv.get("/none")
 
 
-def test_calls_time_limits_and_events_work_in_uvloop(endpoint, prefix):
+def test_calls_timeouts_and_events_work_in_uvloop(endpoint, prefix):
     uvloop = pytest.importorskip("uvloop")
 
-    async def story():
+    async def scenario():
         async with aio.Client(endpoint, prefix=prefix) as client, client.lock("k", ttl=30):
             with pytest.raises(TimeoutError):
                 async with asyncio.timeout(0.1):
@@ -195,14 +195,14 @@ def test_calls_time_limits_and_events_work_in_uvloop(endpoint, prefix):
                 while not isinstance(await anext(watch), gocore_etcd.Changes):
                     pass
 
-    uvloop.run(story())
+    uvloop.run(scenario())
 
 
 @pytest.mark.filterwarnings("ignore:coroutine:RuntimeWarning")
 def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run, client, endpoint):
     ways = r"notebook: use `await gocore_etcd\.aio\.Client\(\.\.\.\)`, or `await asyncio\.to_thread\(\.\.\.\)`"
 
-    async def story(_):
+    async def scenario(_):
         watch = client.kv.watch("/none")
         for call in (
             lambda: Client(endpoint),
@@ -218,5 +218,5 @@ def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run,
                 call()
         assert await asyncio.to_thread(client.kv.get, "/none") is None
 
-    run(story)
+    run(scenario)
     assert client.kv.get("/none") is None, "a close that was refused closes nothing"

@@ -28,7 +28,7 @@ def loop():
 
 
 def test_an_answer_wakes_no_other_python_thread(endpoint, prefix, loop, monkeypatch):
-    async def story():
+    async def scenario():
         async with aio.Client(endpoint, prefix=prefix) as client:
             async with client.lock("k", ttl=30) as lock:
                 await lock.put(client.key("k"), b"v")
@@ -36,14 +36,14 @@ def test_an_answer_wakes_no_other_python_thread(endpoint, prefix, loop, monkeypa
 
     # The dispatcher would use this method to deliver an answer.
     monkeypatch.setattr(loop, "call_soon_threadsafe", None)
-    assert loop.run_until_complete(story()) == b"v"
+    assert loop.run_until_complete(scenario()) == b"v"
 
 
 def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop):
     def counted():
         return [requests(etcd.endpoint, method) for method in ("Range", "Txn")]
 
-    async def story():
+    async def scenario():
         async with aio.Client(etcd.endpoint) as client:
             kv, keys = client.kv, [f"/k{number}" for number in range(MANY)]
             for key in keys[1:]:
@@ -55,7 +55,7 @@ def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop
             return ranges, txns
 
     # Take the minimum, because a request that gets no answer for a second is sent again.
-    ranges, txns = min(loop.run_until_complete(story()) for _ in range(3))
+    ranges, txns = min(loop.run_until_complete(scenario()) for _ in range(3))
     # The first get may be answered before the others start. Then the second one is also sent alone.
     assert (ranges in {1, 2}, txns) == (True, 1)
 
@@ -76,7 +76,7 @@ class Recorded:
 
 
 def test_only_gets_with_others_in_flight_are_postponed_and_answers_keep_their_order(endpoint, prefix, loop, client):
-    async def story():
+    async def scenario():
         async with aio.Client(endpoint, prefix=prefix) as other:
             mailbox = dispatch._state.mailboxes[id(loop)]()
             inbox = mailbox._inbox = Recorded(mailbox._inbox)
@@ -94,7 +94,7 @@ def test_only_gets_with_others_in_flight_are_postponed_and_answers_keep_their_or
             return inbox.put_off, ended
 
     with client.lock("k", ttl=60):
-        put_off, ended = loop.run_until_complete(story())
+        put_off, ended = loop.run_until_complete(scenario())
     assert put_off[:10] == [False, False, False, True, True, True, True, True, True, False]
     # These share a request. The others may be answered before or after them.
     assert [number for number in ended if number > 2] == [3, 4, 5, 6, 7]
@@ -107,12 +107,12 @@ async def _lock(client):
 def test_one_refused_get_does_not_fail_the_others_of_its_request(etcd, loop):
     enable_auth(etcd.endpoint, "few", "secret", "/mine/")
 
-    async def story():
+    async def scenario():
         async with aio.Client(etcd.endpoint, username="few", password="secret") as client:
             keys = [f"/mine/{number}" for number in range(8)]
             return await asyncio.gather(*map(client.kv.get, [*keys, "/other"]), return_exceptions=True)
 
-    *found, refused = loop.run_until_complete(story())
+    *found, refused = loop.run_until_complete(scenario())
     assert found == [None] * 8
     assert isinstance(refused, PermissionDeniedError)
     assert refused.key == "/other"
@@ -162,14 +162,14 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     loop.close()
     if not has_come:
         held.unlock()
-    # This must happen although `task` still exists and waits for ever.
+    # This must happen although `task` still exists and waits forever.
     until(lambda: contenders("k") == [])
     assert not task.done()
     del task
     asyncio.run(other.close())
 
 
-def test_the_end_of_the_program_leaves_no_readable_inbox(endpoint, loop):
+def test_program_exit_leaves_no_readable_inbox(endpoint, loop):
     client = loop.run_until_complete(connected(endpoint))
     mailbox = dispatch._state.mailboxes[id(loop)]()
     task = loop.create_task(client.kv.get("/none"))
@@ -210,7 +210,7 @@ def test_a_loop_in_a_daemon_thread_is_not_woken_when_the_program_ends(script):
         import asyncio, threading, time
         from gocore_etcd import Client, Range, aio
 
-        async def story():
+        async def scenario():
             client = await aio.Client(ENDPOINT, prefix=PREFIX)
             try:
                 await client.lock("k", ttl=60)
@@ -219,7 +219,7 @@ def test_a_loop_in_a_daemon_thread_is_not_woken_when_the_program_ends(script):
 
         client = Client(ENDPOINT, prefix=PREFIX)
         held = client.lock("k", ttl=60)
-        threading.Thread(target=lambda: asyncio.run(story()), daemon=True).start()
+        threading.Thread(target=lambda: asyncio.run(scenario()), daemon=True).start()
         while client.kv.list(Range.prefix(client.key("locks", "k"))).count < 2:
             time.sleep(0.01)
         """,

@@ -9,12 +9,12 @@ from support.async_adapter import each_api
 
 @pytest.fixture
 def leave(monkeypatch):
-    """Leave a block whose release fails, on a clock that advances only while it waits for etcd in vain."""
+    """Leave a block whose release fails, on a clock that advances only while it waits for an unavailable etcd."""
     now = 0.0
 
     def leave(outage, body=None, failure=DeadlineExceededError):
         nonlocal now
-        with block_exit.Leaving(outage, body) as timeout:
+        with block_exit.BlockExit(outage, body) as timeout:
             now += timeout
             raise failure("the release failed")
         if body is not None:
@@ -25,10 +25,10 @@ def leave(monkeypatch):
     return leave
 
 
-def test_blocks_of_a_client_that_are_left_one_after_another_share_a_limit(leave):
+def test_blocks_of_a_client_that_are_left_one_after_another_share_a_timeout(leave):
     outage = block_exit.Outage()
     waited = [leave(outage) for _ in range(5)]
-    assert waited == pytest.approx([block_exit.LIMIT] * 5, abs=0.1)
+    assert waited == pytest.approx([block_exit.TIMEOUT] * 5, abs=0.1)
 
 
 def caused(error, origin):
@@ -44,14 +44,14 @@ def caused(error, origin):
         lambda error: ExceptionGroup("of tasks", [error]),
     ],
 )
-def test_an_exception_that_leaves_blocks_of_several_clients_has_one_limit(leave, replaced):
+def test_an_exception_that_leaves_blocks_of_several_clients_has_one_timeout(leave, replaced):
     error = ValueError("the first")
     for _ in range(5):
         with pytest.raises(type(error)) as caught:
             leave(block_exit.Outage(), error)
         assert caught.value is error
         error = replaced(error)
-    assert leave(block_exit.Outage(), None) - block_exit.LIMIT == pytest.approx(block_exit.LIMIT, abs=0.1)
+    assert leave(block_exit.Outage(), None) - block_exit.TIMEOUT == pytest.approx(block_exit.TIMEOUT, abs=0.1)
 
 
 @pytest.mark.parametrize(("body", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
@@ -65,7 +65,7 @@ def test_a_loss_replaces_the_exception_of_the_body_but_no_interrupt_and_no_loss(
 @each_api
 def test_blocks_end_without_etcd_and_pass_on_their_exception(proxied, caplog, monkeypatch):
     client, proxy = proxied
-    monkeypatch.setattr(block_exit, "LIMIT", 0.5)
+    monkeypatch.setattr(block_exit, "TIMEOUT", 0.5)
     with (
         client,
         client.lock("k", ttl=60),
@@ -77,18 +77,18 @@ def test_blocks_end_without_etcd_and_pass_on_their_exception(proxied, caplog, mo
             proxy.hold()
             raise ValueError("its own")
         assert "not everything could be released after ValueError" in caplog.text
-    assert caplog.text.count("etcd was away") >= 5
+    assert caplog.text.count("etcd was unavailable") >= 5
 
 
 @each_api
-def test_a_block_that_begins_after_an_outage_has_the_whole_limit(client):
-    client._outage.add(block_exit.LIMIT)
+def test_a_block_that_starts_after_an_outage_has_the_whole_timeout(client):
+    client._outage.add(block_exit.TIMEOUT)
     with client.lock("k"):
         assert client._outage.waited() == 0
 
 
 @each_api
-def test_a_close_with_a_time_limit_continues_in_the_background(proxied, other, until):
+def test_a_close_with_a_timeout_continues_in_the_background(proxied, other, until):
     client, proxy = proxied
     lock = client.lock("k", ttl=600)
     proxy.hold()

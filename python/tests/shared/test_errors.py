@@ -72,6 +72,6 @@ def test_a_panic_in_the_library_is_an_internal_error_and_the_process_continues(s
     )
     assert code == 0, err
     assert "asked for by a test" in err, "the message of the panic"
-    said = "kv.get: internal error: caught a panic, please report it: asked for by a test"
+    message = "kv.get: internal error: caught a panic, please report it: asked for by a test"
     key = " key=/none" if place == "work" else ""
-    assert out.splitlines() == [f"{said}{key} INTERNAL kv.get", "None"]
+    assert out.splitlines() == [f"{message}{key} INTERNAL kv.get", "None"]

@@ -1,7 +1,7 @@
-"""Programs end quickly and without a crash, and release everything that they can in etcd.
+"""Programs exit quickly and without a crash, and release everything that they can in etcd.
 
-``GOCORE_ETCD_EXITS`` is the number of programs to run. By default each story runs once; with ``GOCORE_ETCD_ALL``, 100
-programs run.
+``GOCORE_ETCD_EXITS`` is the number of programs to run. By default each scenario runs once; with ``GOCORE_ETCD_ALL``,
+100 programs run.
 """
 
 import os
@@ -14,23 +14,23 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.exit_programs import HEAD, LEAVES, QUIET, STORIES
+from support.exit_programs import HEAD, LEAVES, QUIET, SCENARIOS
 
 MAX_SECONDS = 30.0
 """How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
 
 
-def test_programs_end_quickly_and_without_a_crash(script):
-    default = 100 if "GOCORE_ETCD_ALL" in os.environ else len(STORIES)
+def test_programs_exit_quickly_and_without_a_crash(script):
+    default = 100 if "GOCORE_ETCD_ALL" in os.environ else len(SCENARIOS)
     exits = int(os.environ.get("GOCORE_ETCD_EXITS", default))
-    names = [list(STORIES)[number % len(STORIES)] for number in range(exits)]
+    names = [list(SCENARIOS)[number % len(SCENARIOS)] for number in range(exits)]
     with ThreadPoolExecutor(2) as pool:
         problems = [problem for problem in pool.map(lambda name: _problem(script, name), names) if problem]
     assert not problems, "\n".join(problems)
 
 
 def _problem(script, name):
-    code, out, err = script.run(textwrap.dedent(HEAD) + textwrap.dedent(STORIES[name]), "-X", "faulthandler")
+    code, out, err = script.run(textwrap.dedent(HEAD) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler")
     ended = time.monotonic()
     done = re.search(r"done ([\d.]+)", out)
     if code != 0 or done is None or (name.startswith("non-daemon") and "worked" not in out):
@@ -65,11 +65,11 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
 
 
 @pytest.mark.parametrize("flags", [["-W", "error"], ["-X", "dev"]])
-def test_the_end_releases_what_is_held_and_warns_of_unclosed_clients(script, other, flags):
+def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other, flags):
     code, _, err = script.run(
         """
         import gocore_etcd
-        gocore_etcd._internal.shared.lifetime.EXIT_LIMIT = 30
+        gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         lock = client.lock("k", ttl=60)
         client.register(gocore_etcd.Descriptor("billing", "1", "here"), ttl=60)
@@ -108,20 +108,20 @@ def test_atexit_functions_can_make_calls_until_the_clients_are_closed(script):
     assert (code, out.split()) == (0, ["early", "None", "late", "ClosedError", "new", "ClosedError"]), err
 
 
-@pytest.mark.parametrize("story", LEAVES)
-def test_the_end_waits_for_clients_that_are_being_closed(script, proxied, other, story):
+@pytest.mark.parametrize("scenario", LEAVES)
+def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, scenario):
     _, proxy = proxied
     head = f"""
         import atexit, os, threading, time
         from gocore_etcd import Client
         from gocore_etcd._internal.shared import lifetime as _lifetime
-        PROXY, _lifetime.EXIT_LIMIT = {proxy.endpoint!r}, 30
+        PROXY, _lifetime.EXIT_TIMEOUT = {proxy.endpoint!r}, 30
         def hold():
             print("held", flush=True)
             sys.stdin.readline()
         atexit.register(print, "ending", flush=True)
     """
-    with script.start(textwrap.dedent(head) + textwrap.dedent(LEAVES[story])) as process:
+    with script.start(textwrap.dedent(head) + textwrap.dedent(LEAVES[scenario])) as process:
         assert process.stdout.readline() == "held\n"
         proxy.hold()
         print(file=process.stdin, flush=True)
@@ -152,26 +152,26 @@ class Interrupted:
         self._queue = queue
     def __getattr__(self, name):
         return getattr(self._queue, name)
-    def leave_behind(self):
-        self._queue.leave_behind()
+    def abandon_waiters(self):
+        self._queue.abandon_waiters()
         raise KeyboardInterrupt
 _dispatch._state.queue = Interrupted(_dispatch._state.queue)
 """
 
 
 @pytest.mark.parametrize(
-    ("source", "flags", "said"), [(INTERRUPTED, [], "KeyboardInterrupt"), ("", ["-W", "error"], "unclosed")]
+    ("source", "flags", "message"), [(INTERRUPTED, [], "KeyboardInterrupt"), ("", ["-W", "error"], "unclosed")]
 )
-def test_a_second_ctrl_c_or_a_warning_at_the_end_leaves_no_thread_behind(script, source, flags, said):
+def test_a_second_ctrl_c_or_a_warning_at_exit_leaves_no_thread_behind(script, source, flags, message):
     code, out, err = script.run(ALIVE + source, *flags)
     assert (code, out) == (0, "alive []\n")
-    assert said in err
+    assert message in err
 
 
-def test_ctrl_c_at_the_end_leaves_no_thread_behind(script, proxied):
+def test_ctrl_c_at_exit_leaves_no_thread_behind(script, proxied):
     _, proxy = proxied
     source = f"""
-_lifetime.EXIT_LIMIT = 30
+_lifetime.EXIT_TIMEOUT = 30
 held_up = Client({proxy.endpoint!r}, prefix=PREFIX)
 lock = held_up.lock("k", ttl=60)
 print("held", flush=True)

@@ -33,14 +33,14 @@ with client.lock("k", ttl=30):
         print("limit")
 
 # Handlers run, and may call.
-heard = []
+received = []
 lost = client.lock("lost", ttl=30)
-lost.on_lost(lambda: heard.append(client.kv.get("/greenlet").value))
+lost.on_lost(lambda: received.append(client.kv.get("/greenlet").value))
 client.kv.delete(gocore_etcd.Range.prefix(lost.key + "/"))
 assert lost.wait_lost(timeout=60)
-while not heard:
+while not received:
     time.sleep(0.01)
-assert heard == [b"a"]
+assert received == [b"a"]
 
 watch = client.kv.watch("/greenlet")
 next(watch)
@@ -50,7 +50,7 @@ while not isinstance(next(watch), gocore_etcd.Changes):
 join(writer)
 
 # The end of the program releases this.
-gocore_etcd._internal.shared.lifetime.EXIT_LIMIT = 30
+gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
 kept = client.lock("kept", ttl=60)
 print("done")
 """

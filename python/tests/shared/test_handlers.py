@@ -46,15 +46,15 @@ def busy(client, scarce):
 
 
 def test_a_handler_without_a_thread_runs_when_another_has_ended(client, busy, caplog, until):
-    heard = queue.SimpleQueue()
-    with client.observe("k", heard.put):
+    received = queue.SimpleQueue()
+    with client.observe("k", received.put):
         until(lambda: "can't start new thread" in caplog.text, "the error")
         assert [record.levelname for record in caplog.records if record.name == "gocore_etcd"] == ["ERROR"]
-        assert heard.empty()
+        assert received.empty()
         busy.set()
-        assert heard.get(timeout=60) is None
+        assert received.get(timeout=60) is None
         with client.campaign("k", "me") as leadership:
-            assert heard.get(timeout=60).token == leadership.token
+            assert received.get(timeout=60).token == leadership.token
 
 
 def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(client, scarce, busy, caplog, until):
@@ -71,19 +71,19 @@ def test_a_slow_handler_delays_no_other_after_threads_were_scarce(client, scarce
     with client.observe("k", lambda _leader: busy.wait(60)):
         until(lambda: "can't start new thread" in caplog.text, "the error")
         scarce.clear()
-        heard = queue.SimpleQueue()
-        with client.observe("l", heard.put):
-            assert heard.get(timeout=60) is None
+        received = queue.SimpleQueue()
+        with client.observe("l", received.put):
+            assert received.get(timeout=60) is None
 
 
 def test_a_subscription_is_refused_if_no_thread_can_be_started(client, scarce):
-    heard = queue.SimpleQueue()
+    received = queue.SimpleQueue()
     scarce.set()
     with pytest.raises(RuntimeError, match="can't start new thread"):
-        client.observe("k", heard.put)
+        client.observe("k", received.put)
     scarce.clear()
-    with client.observe("k", heard.put):
-        assert heard.get(timeout=60) is None
+    with client.observe("k", received.put):
+        assert received.get(timeout=60) is None
 
 
 async def asynchronous(*_):
@@ -109,30 +109,30 @@ def test_a_handler_that_cannot_run_is_refused(client, handler, why):
 def test_an_interrupted_start_leaves_no_subscription(client, interrupted, until):
     begins = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
     begins = {each.__code__ for each in begins}
-    heard, kept, waiting = [[]], [], set(dispatch._state.waiting)
+    received, kept, waiting = [[]], [], set(dispatch._state.waiting)
     for step in steps():
         subscription, interrupt = interrupted(
-            lambda: client.observe("k", heard[-1].append), step, lambda code: code in begins
+            lambda: client.observe("k", received[-1].append), step, lambda code: code in begins
         )
         if subscription is not None:
             break
-        heard.append([])
+        received.append([])
         # The interrupt keeps its traceback, which refers to the unfinished subscription.
         kept.append(interrupt)
     assert step > 20, "it was interrupted in the middle"
-    told = [len(each) for each in heard]
+    counts = [len(each) for each in received]
     with subscription, client.campaign("k", "me") as leadership:
-        while not heard[-1] or getattr(heard[-1][-1], "token", 0) != leadership.token:
+        while not received[-1] or getattr(received[-1][-1], "token", 0) != leadership.token:
             time.sleep(0.001)
         # Any other handler would also be called within this time.
         time.sleep(0.1)
     # Not checked for the last bytecodes, which return the subscription to the caller: no signal handler can run there.
-    assert [len(each) for each in heard[:-4]] == told[:-4]
+    assert [len(each) for each in received[:-4]] == counts[:-4]
     until(lambda: len(set(dispatch._state.waiting) - waiting) <= 3, "the end of all others that wait")
 
 
 def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(client, monkeypatch, until):
-    pool, heard, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
+    pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
 
     def count(process, operation, waiter):
         # Slow requests use the dispatcher too.
@@ -143,11 +143,11 @@ def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(cli
     monkeypatch.setattr(_pool, "_current", pool)
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
     monkeypatch.setattr(dispatch.State, "post", count)
-    with client.kv.watch(client.key("k"), heard.put):
-        assert isinstance(heard.get(timeout=60), Snapshot)
+    with client.kv.watch(client.key("k"), received.put):
+        assert isinstance(received.get(timeout=60), Snapshot)
         for _ in range(3):
             revision = client.kv.put(client.key("k"), b"")
-            while getattr(heard.get(timeout=60), "revision", 0) < revision:
+            while getattr(received.get(timeout=60), "revision", 0) < revision:
                 pass
         assert len(posted) == 1, "only for the first"
     until(lambda: pool._waiting_threads == 0, "the end of the wait, when the subscription ends")
@@ -157,11 +157,11 @@ def test_at_most_four_threads_wait_for_events_that_follow_soon(client, monkeypat
     pool = _pool.Pool()
     monkeypatch.setattr(_pool, "_current", pool)
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
-    heard = [queue.SimpleQueue() for _ in range(6)]
-    subscriptions = [client.kv.watch(client.key("k"), each.put) for each in heard]
+    received = [queue.SimpleQueue() for _ in range(6)]
+    subscriptions = [client.kv.watch(client.key("k"), each.put) for each in received]
     until(lambda: pool._waiting_threads == 4 and pool._idle >= 1, "the return of the other threads")
     revision = client.kv.put(client.key("k"), b"")
-    for each in heard:
+    for each in received:
         while getattr(each.get(timeout=60), "revision", 0) < revision:
             pass
     for each in subscriptions:

@@ -48,13 +48,13 @@ def test_etcd_grants_the_default_ttl(client, kind, take):
 
 
 @each_api_and_kind
-def test_a_wait_that_reaches_its_limit_leaves_the_queue(client, other, take, until):
+def test_a_wait_that_times_out_leaves_the_queue(client, other, take, until):
     with take(other) as held:
         for timeout in (0.3, 0):
-            begun = time.monotonic()
+            started = time.monotonic()
             with pytest.raises(DeadlineExceededError, match=r"(lock\.acquire|election\.campaign).*key=(\S*/)?k\b"):
                 take(client, timeout=timeout)
-            assert time.monotonic() - begun >= timeout
+            assert time.monotonic() - started >= timeout
         until(lambda: len(contenders(other, held)) == 1)
         assert not held.wait_lost(timeout=0)
 
@@ -98,7 +98,7 @@ def test_wait_lost_returns_whether_it_has_ended(client, take):
 
 @each_api_and_kind
 def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpoint, take, steal):
-    heard, unwanted = queue.SimpleQueue(), []
+    received, unwanted = queue.SimpleQueue(), []
     released = take(client)
     released.on_lost(lambda: unwanted.append("released"))
     release(released)
@@ -109,12 +109,12 @@ def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpo
     assert held.loss_reason is LossReason.CLOSED
     held = take(client, timeout=60)
     assert held.loss_reason is None
-    held.on_lost(lambda: heard.put(held.loss_reason))
+    held.on_lost(lambda: received.put(held.loss_reason))
     held.on_lost(lambda: unwanted.append("cancelled")).cancel()
     steal(held)
-    assert heard.get(timeout=60) is LossReason.DELETED
-    held.on_lost(lambda: heard.put("late"))
-    assert heard.get(timeout=60) == "late"
+    assert received.get(timeout=60) is LossReason.DELETED
+    held.on_lost(lambda: received.put("late"))
+    assert received.get(timeout=60) == "late"
     assert unwanted == []
 
 

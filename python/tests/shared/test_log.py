@@ -57,14 +57,14 @@ def test_without_a_logging_configuration_messages_name_the_package(script, etcd)
         f"""
         import gocore_etcd, threading
         from gocore_etcd._internal.shared import block_exit
-        block_exit.LIMIT = 0.5
-        heard = threading.Event()
+        block_exit.TIMEOUT = 0.5
+        received = threading.Event()
         def handler(leader):
-            heard.set()
+            received.set()
             raise ZeroDivisionError
         with gocore_etcd.Client({etcd.endpoint!r}, prefix=PREFIX) as client, client.lock("k", ttl=10):
             client.observe("k", handler)
-            heard.wait()
+            received.wait()
             print("held", flush=True)
             sys.stdin.readline()
             sys.exit(3)
@@ -74,14 +74,14 @@ def test_without_a_logging_configuration_messages_name_the_package(script, etcd)
         etcd.stop()
         _, err = process.communicate("\n", timeout=60)
     assert process.returncode == 3
-    said = [line for line in err.splitlines() if line.startswith("gocore_etcd: ")]
-    assert "gocore_etcd: a handler raised" in said
-    assert any("not everything could be released after SystemExit: lock.unlock: " in line for line in said), err
+    logged = [line for line in err.splitlines() if line.startswith("gocore_etcd: ")]
+    assert "gocore_etcd: a handler raised" in logged
+    assert any("not everything could be released after SystemExit: lock.unlock: " in line for line in logged), err
     endpoint = re.escape(f"http://{etcd.endpoint}")
     left = rf"gocore_etcd: an endpoint is not used until it works again \(endpoint={endpoint} why=.+\)"
-    assert any(re.fullmatch(left, line) for line in said), err
+    assert any(re.fullmatch(left, line) for line in logged), err
     traced = err[err.index("Traceback") : err.rindex("ZeroDivisionError")]
-    others = [line for line in err.splitlines() if line not in said and line not in traced]
+    others = [line for line in err.splitlines() if line not in logged and line not in traced]
     assert set(others) <= {"ZeroDivisionError"}
 
 

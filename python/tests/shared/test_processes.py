@@ -30,8 +30,8 @@ lease = client.lease(30)
 watch, waited = client.kv.watch("/k"), client.kv.watch("/k")
 next(watch)
 threading.Thread(target=lambda: list(waited)).start()
-heard = queue.SimpleQueue()
-subscription = client.kv.watch("/k", heard.put)
+received = queue.SimpleQueue()
+subscription = client.kv.watch("/k", received.put)
 
 stop = threading.Event()
 def call():  # the fork may hit any of these calls in the middle
@@ -94,7 +94,7 @@ for thread in threads:
     thread.join()
 assert lock.is_held() and lease.is_alive()
 revision = lock.put("/k", b"", lease=lease)
-for take in (watch.next, heard.get):
+for take in (watch.next, received.get):
     while getattr(take(timeout=60), "revision", 0) < revision:
         pass
 waited.close()
@@ -147,7 +147,7 @@ _kept = []
 
 
 def _take_and_keep(endpoint, prefix):
-    gocore_etcd._internal.shared.lifetime.EXIT_LIMIT = 30
+    gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
     client = Client(endpoint, prefix=prefix)
     _kept.extend([client, client.lock("kept", ttl=60)])
     threading.Thread(target=_late, args=[client]).start()
@@ -159,7 +159,7 @@ def _late(client):
 
 
 @pytest.mark.parametrize("method", ["fork", "spawn"])
-def test_the_end_of_a_multiprocessing_process_releases_its_locks(client, endpoint, prefix, method):
+def test_the_exit_of_a_multiprocessing_process_releases_its_locks(client, endpoint, prefix, method):
     process = multiprocessing.get_context(method).Process(target=_take_and_keep, args=(endpoint, prefix))
     process.start()
     process.join()
@@ -256,7 +256,7 @@ from billiard import Process
 from billiard.pool import Pool
 from gocore_etcd import Client, Descriptor, Range
 from gocore_etcd._internal.shared import lifetime as _lifetime
-_lifetime.EXIT_LIMIT = 30
+_lifetime.EXIT_TIMEOUT = 30
 
 def work(number):
     global client, lock

@@ -14,7 +14,7 @@ from gocore_etcd import EtcdError, config
 
 
 class Held:
-    """Stands for a lock: it is released when nobody refers to it."""
+    """Stands for a lock: it is released when it is no longer referenced."""
 
 
 @dataclass

@@ -75,7 +75,7 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
             monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HAND_OVERS)
             get()
 
-    # On a thread, because a lost answer would block for ever.
+    # On a thread, because a lost answer would block forever.
     thread = threading.Thread(target=call, daemon=True)
     thread.start()
     thread.join(2 * SOON)
@@ -86,14 +86,14 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
 
 def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, monkeypatch):
     monkeypatch.setitem(sys.modules, "asyncio.events", types.ModuleType("asyncio.events"))
-    heard = queue.SimpleQueue()
-    with client.observe("k", heard.put):
-        assert heard.get(timeout=SOON) is None
+    received = queue.SimpleQueue()
+    with client.observe("k", received.put):
+        assert received.get(timeout=SOON) is None
         with client.campaign("k", "me"):
-            assert heard.get(timeout=SOON).identity == "me"
+            assert received.get(timeout=SOON).identity == "me"
 
 
-def begun(start):
+def started(start):
     """Start an operation as a blocking call does, but without waiting. Repeat if the answer arrives at once."""
     while dispatch.begin("test").queue.wait(operation := start(), 0) is not None:
         pass
@@ -102,7 +102,7 @@ def begun(start):
 
 def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, contenders):
     operation, waiter = (
-        begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
+        started(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
         _call.LockWaiter(),
     )
     until(lambda: len(contenders("k")) == 1)
@@ -113,10 +113,10 @@ def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, cont
     assert isinstance(waiter.answer.take(), _native.Lock)
 
 
-@pytest.mark.parametrize("going_on", [True, False])
-def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, contenders, going_on):
+@pytest.mark.parametrize("detached", [True, False])
+def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, contenders, detached):
     with client.lock("k", ttl=30) as lock:
-        if going_on:
+        if detached:
             # As if a signal had interrupted the caller before it could wait.
             lock._native.release(None)
             until(lambda: contenders("k") == [])
@@ -129,7 +129,7 @@ def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(cl
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
 def test_a_lock_without_a_waiter_is_released(client, until, contenders, ends):
-    operation = begun(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
+    operation = started(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
     until(lambda: len(contenders("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")
@@ -148,7 +148,7 @@ def test_a_late_answer_reaches_the_waiter(proxied):
     timer = threading.Timer(3 * _call.NATIVE_WAIT_NS / 1e9, proxy.release)
     timer.start()
     seen = []
-    # On a thread, because a lost answer would block for ever.
+    # On a thread, because a lost answer would block forever.
     thread = threading.Thread(target=lambda: seen.append(slow.kv.get("/none")), daemon=True)
     thread.start()
     thread.join(SOON)

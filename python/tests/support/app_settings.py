@@ -45,6 +45,6 @@ def not_zero(settings):
 
 def events_of(subscribe):
     """Subscribe, and return a function that waits for the arguments of the handler's next call."""
-    heard = queue.SimpleQueue()
-    subscribe(lambda *event: heard.put(event))
-    return lambda: heard.get(timeout=60)
+    received = queue.SimpleQueue()
+    subscribe(lambda *event: received.put(event))
+    return lambda: received.get(timeout=60)

@@ -20,7 +20,7 @@ PLAIN = {"validate", "where"}
 """The arguments that asyncio, too, calls without awaiting the result."""
 
 
-class Driver:
+class LoopThread:
     """An event loop on a thread of its own. As a context manager it ends with the block."""
 
     def __enter__(self):
@@ -48,17 +48,17 @@ class Driver:
             result = function(*args, **kwargs)
             return await result if inspect.isawaitable(result) else result
 
-        return self.driven(asyncio.run_coroutine_threadsafe(run(), self._loop).result())
+        return self.blocking(asyncio.run_coroutine_threadsafe(run(), self._loop).result())
 
-    def driven(self, value):
-        """Make usable without ``await`` what the asyncio API has returned."""
+    def blocking(self, value):
+        """Wrap a result of the asyncio API, so that it is usable without ``await``."""
         if inspect.isroutine(value) or inspect.isclass(value):
             return functools.update_wrapper(functools.partial(self.call, value), value)
         is_ours = type(value).__module__.startswith("gocore_etcd.aio") or isinstance(value, Subscription)
-        return Driven(self, value) if is_ours or inspect.ismodule(value) else value
+        return BlockingProxy(self, value) if is_ours or inspect.ismodule(value) else value
 
     def _given(self, value):
-        if isinstance(value, Driven):
+        if isinstance(value, BlockingProxy):
             return value._target
         if isinstance(value, list):
             return [self._given(each) for each in value]
@@ -67,20 +67,20 @@ class Driver:
 
         @functools.wraps(value)
         async def run_in_thread(*args, **kwargs):
-            return await asyncio.to_thread(value, *map(self.driven, args), **kwargs)
+            return await asyncio.to_thread(value, *map(self.blocking, args), **kwargs)
 
         return run_in_thread
 
 
-class Driven:
+class BlockingProxy:
     """An object of the asyncio API with blocking methods, or a module with such objects."""
 
-    def __init__(self, driver, target):
-        self._driver = driver
+    def __init__(self, loop_thread, target):
+        self._driver = loop_thread
         self._target = target
 
     def __getattr__(self, name):
-        return self._driver.driven(getattr(self._target, name))
+        return self._driver.blocking(getattr(self._target, name))
 
     def __repr__(self):
         return repr(self._target).replace("gocore_etcd.aio.", "gocore_etcd.")

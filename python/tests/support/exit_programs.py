@@ -1,4 +1,4 @@
-"""The programs whose end the tests in test_exit.py watch."""
+"""The programs whose exit test_exit.py checks."""
 
 HEAD = """
 import gocore_etcd, logging, threading, time, os
@@ -10,7 +10,7 @@ def done():  # the last thing an application does
     print("done", time.monotonic(), flush=True)
 """
 
-STORIES = {
+SCENARIOS = {
     "daemon threads that have just begun to wait": """
         settled, key = threading.Semaphore(0), f"/watched/{os.getpid()}"
 
@@ -83,16 +83,16 @@ STORIES = {
     "an unfinished event loop": """
         import asyncio
         from gocore_etcd import aio
-        async def story():
+        async def scenario():
             other = await aio.Client(ENDPOINT, prefix=PREFIX)
             held = await other.lock(f"loop/{os.getpid()}")
-            heard, working = asyncio.Event(), asyncio.Event()
+            received, working = asyncio.Event(), asyncio.Event()
             async def lock():
                 await other.lock(f"loop/{os.getpid()}")
             async def iterate():
                 return [update async for update in other.kv.watch("/watched")]
             async def handler(update):
-                heard.set()
+                received.set()
                 await asyncio.sleep(60)
             async def work(leadership):
                 working.set()
@@ -100,11 +100,11 @@ STORIES = {
             run = other.run_as_leader(f"loop/{os.getpid()}", "me", ttl=30)(work)
             tasks = [asyncio.ensure_future(each) for each in (lock(), iterate(), run())]
             subscriptions = [other.kv.watch("/watched", each) for each in (handler, lambda update: None)]
-            await heard.wait()
+            await received.wait()
             await working.wait()
             return other, held, tasks, subscriptions
         loop = asyncio.new_event_loop()
-        kept = loop.run_until_complete(story())
+        kept = loop.run_until_complete(scenario())
         client.kv.put("/watched", b"")
         done()
     """,
@@ -125,7 +125,7 @@ STORIES = {
     "watches in the loop of a daemon thread": """
         import asyncio
         from gocore_etcd import aio
-        async def story():
+        async def scenario():
             async with aio.Client(ENDPOINT, prefix=PREFIX) as other:
                 key = f"/busy/{os.getpid()}"
                 async def handler(update):
@@ -133,7 +133,7 @@ STORIES = {
                 other.kv.watch(key, handler)
                 async for update in other.kv.watch(key):
                     await other.kv.put(key, b"x")
-        threading.Thread(target=asyncio.run, args=[story()], daemon=True).start()
+        threading.Thread(target=asyncio.run, args=[scenario()], daemon=True).start()
         time.sleep(0.1)
         done()
     """,
@@ -171,20 +171,20 @@ STORIES = {
                 client.kv.get("/none")
 
         def handler(update):
-            heard.set()
+            received.set()
             sys.exit(3)
 
-        heard = threading.Event()
+        received = threading.Event()
         client.kv.watch("/watched", handler)
         threading.Thread(target=call, daemon=True).start()
-        heard.wait()
+        received.wait()
         done()
         sys.exit(0)
     """,
 }
 
 QUIET = {"daemon threads that have just begun to wait", "non-daemon threads that go on after main"}
-"""The stories that must print nothing to stderr, because the program has done nothing wrong."""
+"""The scenarios that must print nothing to stderr, because the program has done nothing wrong."""
 
 LEAVES = {
     "a client collected on return of main": """
@@ -209,7 +209,7 @@ LEAVES = {
     "a close that was cancelled": """
         import asyncio
         from gocore_etcd import aio
-        async def story():
+        async def scenario():
             client = await aio.Client(PROXY, prefix=PREFIX)
             lock = await client.lock("k", ttl=60)
             hold()
@@ -217,7 +217,7 @@ LEAVES = {
                 await asyncio.wait_for(client.close(), 0.1)
             except TimeoutError:
                 return client
-        kept = asyncio.run(story())
+        kept = asyncio.run(scenario())
     """,
     "a close in a daemon thread": """
         client = Client(PROXY, prefix=PREFIX)

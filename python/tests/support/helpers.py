@@ -125,7 +125,7 @@ class Proxy:
                 sink.sendall(data)
 
 
-class Picture:
+class LocalCopy:
     """An application's copy of the watched keys, with the revision of the last change of each."""
 
     def __init__(self):

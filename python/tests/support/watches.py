@@ -18,7 +18,7 @@ def until_connected(watch, connected=True, take=lambda _: None):
         take(update)
 
 
-def heard_by(handler):
+def received_by(handler):
     """Yield what a handler has put into this queue, without the updates about the connection."""
     return updates(iter(lambda: handler.get(timeout=SOON), None))
 
@@ -35,7 +35,7 @@ async def loop_until(condition):
         await asyncio.sleep(0.01)
 
 
-def write_while_the_loop_stands_still(client, count):
+def write_while_the_loop_is_blocked(client, count):
     """Write all keys, in a revision each, while the event loop is blocked. So all changes are available at once."""
     with ThreadPoolExecutor(16) as pool:
         list(pool.map(lambda number: client.kv.put(client.key("w", str(number)), b""), range(count)))

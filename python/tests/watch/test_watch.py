@@ -96,7 +96,7 @@ def test_invalid_arguments_are_refused_by_name(client):
 
 
 @each_api
-def test_next_waits_for_an_update_until_its_limit(client, all_keys):
+def test_next_waits_for_an_update_until_its_timeout(client, all_keys):
     with client.kv.watch(all_keys) as watch:
         assert isinstance(watch.next(), Snapshot)
         until_connected(watch)

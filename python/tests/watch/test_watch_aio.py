@@ -12,7 +12,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import Changes, Connected, Snapshot, aio
-from support.watches import loop_until, write_while_the_loop_stands_still
+from support.watches import loop_until, write_while_the_loop_is_blocked
 
 
 async def until_connected(watch):
@@ -28,7 +28,7 @@ async def change(watch):
 
 
 def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all_keys):
-    async def story(client):
+    async def scenario(client):
         cancelled, values, wanted = 0, [], None
         watch = client.kv.watch(all_keys)
         assert isinstance(await anext(watch), Snapshot)
@@ -55,11 +55,11 @@ def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all
         assert values == list(range(wanted))
         watch.close()
 
-    run(story)
+    run(scenario)
 
 
 def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run, all_keys):
-    async def story(client):
+    async def scenario(client):
         watch = client.kv.watch(all_keys)
         assert isinstance(await anext(watch), Snapshot)
         await until_connected(watch)
@@ -77,27 +77,27 @@ def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run, all_ke
             assert update.revision == revision
         watch.close()
 
-    run(story)
+    run(scenario)
 
 
 def test_a_watch_can_be_closed_from_another_thread(run):
-    async def story(client):
+    async def scenario(client):
         watch = client.kv.watch("/none")
         assert isinstance(await anext(watch), Snapshot)
         threading.Timer(0.1, watch.close).start()
         assert [update async for update in watch if not isinstance(update, Connected)] == []
 
-    run(story)
+    run(scenario)
 
 
 def test_a_busy_iteration_lets_other_tasks_run(run, client, all_keys):
-    async def story(ours):
+    async def scenario(ours):
         watch = ours.kv.watch(all_keys)
         assert isinstance(await anext(watch), Snapshot)
         await ours.kv.put(ours.key("w", "begin"), b"")
         while not isinstance(await anext(watch), Changes):
             pass
-        write_while_the_loop_stands_still(client, 600)
+        write_while_the_loop_is_blocked(client, 600)
         turns = 0
 
         async def tick():
@@ -113,7 +113,7 @@ def test_a_busy_iteration_lets_other_tasks_run(run, client, all_keys):
         watch.close()
         assert turns >= 600 // gocore_etcd.aio.watch.UPDATES_PER_TURN
 
-    run(story)
+    run(scenario)
 
 
 def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
@@ -140,7 +140,7 @@ def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
 
 
 def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, caplog):
-    async def story(client):
+    async def scenario(client):
         loop, plain, awaited, running = asyncio.get_running_loop(), [], [], 0
 
         def handler(update):
@@ -180,11 +180,11 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, capl
         assert logged.count(ZeroDivisionError) == 33 + 11
         assert logged.count(asyncio.CancelledError) == 11
 
-    run(story)
+    run(scenario)
 
 
 def test_a_busy_handler_lets_other_tasks_run(run, client, all_keys):
-    async def story(ours):
+    async def scenario(ours):
         handled, turns = [], 0
 
         def handler(update):
@@ -192,20 +192,20 @@ def test_a_busy_handler_lets_other_tasks_run(run, client, all_keys):
 
         subscription = ours.kv.watch(all_keys, handler)
         await loop_until(lambda: Connected(True) in handled)
-        write_while_the_loop_stands_still(client, 200)
+        write_while_the_loop_is_blocked(client, 200)
         while sum(isinstance(update, Changes) for update in handled) < 200:
             turns += 1
             await asyncio.sleep(0)
         subscription.cancel()
         assert turns >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
 
-    run(story)
+    run(scenario)
 
 
 def test_a_subscription_ends_with_its_loop(endpoint, prefix, until):
     subscriptions = []
 
-    async def story(client):
+    async def scenario(client):
         client = client or await aio.Client(endpoint, prefix=prefix)
         connected = asyncio.Event()
 
@@ -220,7 +220,7 @@ def test_a_subscription_ends_with_its_loop(endpoint, prefix, until):
 
     client = None
     for _ in range(5):
-        client = asyncio.run(story(client))
+        client = asyncio.run(scenario(client))
     until(lambda: gc.collect() is not None and not any(each() for each in subscriptions), "the end of all of them")
     asyncio.run(client.close())
 
@@ -228,7 +228,7 @@ def test_a_subscription_ends_with_its_loop(endpoint, prefix, until):
 def test_the_end_of_a_loop_cancels_a_waiting_handler(endpoint, prefix):
     ended = []
 
-    async def story():
+    async def scenario():
         async with aio.Client(endpoint, prefix=prefix) as client:
             reached = asyncio.Event()
 
@@ -244,7 +244,7 @@ def test_the_end_of_a_loop_cancels_a_waiting_handler(endpoint, prefix):
         return subscription
 
     began = time.monotonic()
-    assert asyncio.run(story())._source.is_closed
+    assert asyncio.run(scenario())._source.is_closed
     assert ended == [True]
     assert time.monotonic() - began < 100
 

@@ -7,20 +7,20 @@ import threading
 import gocore_etcd
 from gocore_etcd import Changes, Client, Connected, Snapshot
 from support.async_adapter import each_api
-from support.helpers import Picture
-from support.watches import SOON, heard_by, put_many
+from support.helpers import LocalCopy
+from support.watches import SOON, put_many, received_by
 
 
 @each_api
 def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, all_keys, caplog):
-    heard = queue.SimpleQueue()
+    received = queue.SimpleQueue()
 
     def handler(update):
         client.kv.get("/none")
-        heard.put(update)
+        received.put(update)
         raise ZeroDivisionError
 
-    seen = heard_by(heard)
+    seen = received_by(received)
     with client.kv.watch(all_keys, handler):
         assert isinstance(next(seen), Snapshot)
         revisions = [client.kv.put(client.key("w", "a"), b"") for _ in range(20)]
@@ -36,10 +36,10 @@ def test_handlers_of_the_blocking_api_run_on_daemon_threads(client):
 
 @each_api
 def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
-    heard, reached, release = [], threading.Event(), threading.Event()
+    received, reached, release = [], threading.Event(), threading.Event()
 
     def handler(update):
-        heard.append(update)
+        received.append(update)
         reached.set()
         release.wait(SOON)
 
@@ -59,60 +59,60 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
     with client.kv.watch(all_keys, lambda update: isinstance(update, Changes) and done.set()):
         while not done.is_set():
             client.kv.put(client.key("w", "a"), b"")
-    assert len(heard) == 1
+    assert len(received) == 1
     assert len(own) == 1
 
 
 def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
-    picture, release, quick = Picture(), threading.Event(), queue.SimpleQueue()
+    local_copy, release, quick = LocalCopy(), threading.Event(), queue.SimpleQueue()
     last = [None]
     caught_up = threading.Event()
 
     def slow(update):
-        picture.update(update)
-        if picture.revision == last[0]:
+        local_copy.update(update)
+        if local_copy.revision == last[0]:
             caught_up.set()
-        elif picture.keys:
+        elif local_copy.keys:
             release.wait(300)
 
     with client.kv.watch(all_keys, slow), client.kv.watch(all_keys, quick.put):
         client.kv.put(client.key("w", "begin"), b"")
-        until(lambda: picture.keys)
+        until(lambda: local_copy.keys)
         put_many(client, 60)
         last[0] = client.kv.put(client.key("w", "end"), b"")
         while getattr(quick.get(timeout=SOON), "revision", 0) < last[0]:
             pass
         release.set()
         assert caught_up.wait(SOON)
-    picture.assert_true(client, client.key("w"))
-    assert picture.coalesced
+    local_copy.assert_true(client, client.key("w"))
+    assert local_copy.coalesced
 
 
 @each_api
 def test_a_handler_can_iterate_and_close_watches(client, all_keys):
-    told = queue.SimpleQueue()
+    updates_inside = queue.SimpleQueue()
 
     def handler(update):
         if isinstance(update, Snapshot):
             with client.kv.watch(all_keys) as inner:
-                told.put(next(inner))
+                updates_inside.put(next(inner))
 
     with client.kv.watch(all_keys, handler):
-        assert isinstance(told.get(timeout=SOON), Snapshot)
+        assert isinstance(updates_inside.get(timeout=SOON), Snapshot)
 
 
 def test_a_subscription_without_references_continues_until_the_client_is_closed(endpoint, prefix, caplog, until):
-    heard, waiting = queue.SimpleQueue(), set(gocore_etcd._internal.shared.dispatch._state.waiting)
+    received, waiting = queue.SimpleQueue(), set(gocore_etcd._internal.shared.dispatch._state.waiting)
     with Client(endpoint, prefix=prefix) as client:
-        client.kv.watch(client.key("k"), heard.put)
+        client.kv.watch(client.key("k"), received.put)
         gc.collect()
-        seen = heard_by(heard)
+        seen = received_by(received)
         assert isinstance(next(seen), Snapshot)
         gc.collect()
-        assert heard.get(timeout=SOON) == Connected(True)
+        assert received.get(timeout=SOON) == Connected(True)
         revision = client.kv.put(client.key("k"), b"")
         assert next(seen).revision == revision
     until(lambda: waiting >= set(gocore_etcd._internal.shared.dispatch._state.waiting), "the end of the subscription")
-    assert heard.empty()
+    assert received.empty()
     # The loggers of the core's records have longer names.
     assert not [record for record in caplog.records if record.name == "gocore_etcd"]

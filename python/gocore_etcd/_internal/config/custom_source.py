@@ -13,11 +13,11 @@ from gocore_etcd._errors import ErrorKind, EtcdError, ReadOnlyError, invalid
 from gocore_etcd._internal.config.settings import reason
 from gocore_etcd._internal.config.source import SourceBase
 from gocore_etcd._internal.shared import lifetime
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import same
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import IN_THREAD, Subscription
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
 from gocore_etcd._time import MAX_NANOSECONDS, nanoseconds
 
@@ -49,7 +49,7 @@ class CustomSource(ABC):
 
     What they raise becomes the manager's error. An :class:`EtcdError` keeps its kind, and PermissionError is a
     PermissionDeniedError. ValueError, TypeError, LookupError, AttributeError and NameError are a MalformedError.
-    Anything else is an UnavailableError: a manager then goes on without the overlay, or with its last known values.
+    Anything else is an UnavailableError: a manager then continues without the overlay, or with its last known values.
     """
 
     name: str = ""
@@ -76,15 +76,15 @@ class CustomSource(ABC):
 
     def notify(self) -> None:
         """Make the watches of this source load it now, not at the end of their ``poll_interval``. Never waits."""
-        for served in list(_served.get(id(self), ())):
+        for served in list(_source_runners.get(id(self), ())):
             served.notifier.notify()
 
 
-_served: Final[dict[int, weakref.WeakSet[Served]]] = {}
+_source_runners: Final[dict[int, weakref.WeakSet[SourceRunner]]] = {}
 """By the id of a source, which need not be hashable and may be frozen."""
 
 
-class Served:
+class SourceRunner:
     """Answers the requests of one manager with one source of the program. Ends when the manager is deleted."""
 
     def __init__(self, source: Any) -> None:
@@ -97,7 +97,7 @@ class Served:
         save = getattr(type(source), "save", None)
         lifetime.start_threads(_OP)
         native, requests, self.notifier = _native.config_custom_source(
-            text(_OP, "name", name),
+            string(_OP, "name", name),
             save not in {None, CustomSource.save},
             _duration(source, "request_timeout"),
             _duration(source, "poll_interval"),
@@ -105,7 +105,7 @@ class Served:
         )
         self._native: _native.ConfigSource | None = native
         Subscription(Events(None, _OP, lambda: requests, same), self._answer, IN_THREAD).begin()
-        _served.setdefault(id(source), weakref.WeakSet()).add(self)
+        _source_runners.setdefault(id(source), weakref.WeakSet()).add(self)
         weakref.finalize(self, _forget, id(source)).atexit = False
 
     def take_native(self) -> _native.ConfigSource:
@@ -152,17 +152,17 @@ class Served:
 
 
 def is_custom(argument: str, source: object) -> bool:
-    """Return whether the program implements this source. Raise TypeError if it is no source at all."""
+    """Return whether the program implements this source. Raise TypeError if it is not a source."""
     if not isinstance(source, SourceBase):
         if isinstance(source, type) or not callable(getattr(source, "load", None)):
             found = type(source).__name__
             raise TypeError(
-                f"{argument}: {found} is no source: say client.config_source(...), FileSource(...), "
+                f"{argument}: {found} is not a source: use client.config_source(...), FileSource(...), "
                 "or an instance of your own config.CustomSource"
             )
         return True
     if _is_overridden(source, "watch"):
-        say(logging.WARNING, "a manager does not call %s.watch: it watches the file itself", type(source).__name__)
+        emit(logging.WARNING, "a manager does not call %s.watch: it watches the file itself", type(source).__name__)
     return _is_overridden(source, "load") or _is_overridden(source, "save")
 
 
@@ -179,8 +179,8 @@ def _is_overridden(source: object, method: str) -> bool:
 
 
 def _forget(source_id: int) -> None:
-    if not list(_served.get(source_id, ())):
-        _served.pop(source_id, None)
+    if not list(_source_runners.get(source_id, ())):
+        _source_runners.pop(source_id, None)
 
 
 def _duration(source: object, attribute: str) -> int:

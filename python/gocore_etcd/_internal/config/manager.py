@@ -11,18 +11,18 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.config.change_handler import call_reporting
-from gocore_etcd._internal.config.custom_source import Served, is_custom
+from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.settings import Form
 from gocore_etcd._internal.config.steps import InForce, ManagerSteps, Steps
 from gocore_etcd._internal.config.variants import Variant, variants
 from gocore_etcd._internal.shared import lifetime
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import same
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, is_async
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import Document
-from gocore_etcd._time import Remaining, request_limit
+from gocore_etcd._time import Remaining, request_timeout_ns
 
 if TYPE_CHECKING:
     import argparse
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound="Settings")
 _OP: Final = "config.manager"
 
-_WATCHED_ALL_THE_SAME: Final = (
+_STILL_WATCHED: Final = (
     "the settings are watched and will apply when they can be read; to wait for that, call start_watch again"
 )
 
@@ -98,9 +98,9 @@ class ManagerBase(ManagerSteps[T]):
             raise TypeError("overlays must be a list of sources")
         # Keep the sources, because they keep their clients alive.
         self._sources = [source, *overlays]
-        self._name = text(_OP, "name", name)
+        self._name = string(_OP, "name", name)
         self._validate = validate
-        self._served: list[Served] = []
+        self._source_runners: list[SourceRunner] = []
         self._form: Form[T] = Form(_OP, defaults)
         setup = _Setup(
             name=name,
@@ -110,7 +110,7 @@ class ManagerBase(ManagerSteps[T]):
             overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
             overrides=overrides if isinstance(overrides, Document) else Document(overrides),
             environment=environment,
-            environment_prefix=environment_prefix and text(_OP, "environment_prefix", environment_prefix),
+            environment_prefix=environment_prefix and string(_OP, "environment_prefix", environment_prefix),
             is_typed=self._form.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
@@ -201,29 +201,29 @@ class ManagerBase(ManagerSteps[T]):
         if not is_custom(argument, source):
             native: _native.ConfigSource = source._native  # noqa: SLF001
             return native
-        self._served.append(Served(source))
-        return self._served[-1].take_native()
+        self._source_runners.append(SourceRunner(source))
+        return self._source_runners[-1].take_native()
 
     def _runner(self) -> Runner:
-        """Give what runs its handlers."""
+        """Return the runner for its handlers."""
         raise NotImplementedError
 
     def _follow(self, candidate: _native.ConfigCandidate) -> object:
         """Accept or refuse a candidate that the watch has found."""
         raise NotImplementedError
 
-    def _starting(self, timeout: Timeout) -> Steps[None]:
+    def _start_watch_steps(self, timeout: Timeout) -> Steps[None]:
         problem = None
         try:
-            left = Remaining(request_limit("config.read", timeout))
+            left = Remaining(request_timeout_ns("config.read", timeout))
             yield from self._read(left, watches=True, waits=timeout is None)
         except EtcdError as error:
             if not error.retryable:
                 raise
             problem = error
             if "start_watch" not in str(error):
-                # The time limit of this call has passed, and not that of a request.
-                error.args = (f"{error}: {_WATCHED_ALL_THE_SAME}",)
+                # The timeout of this call has passed, and not that of a request.
+                error.args = (f"{error}: {_STILL_WATCHED}",)
         native = self._native
         candidates = Events(self, "config.watch", lambda: _native.config_follow(native), same)
         watching = Subscription(candidates, self._follow, self._runner())

@@ -1,7 +1,8 @@
 """Fits the names in a document to the fields of dataclasses and pydantic models.
 
 Names match regardless of case, ``_`` and ``-``. A key in etcd has dots between names, and a name may contain dots
-itself. So ``services.org.app.port`` in a dict of services can be the port of ``org.app``: the fields of a service tell.
+itself. So ``services.org.app.port`` in a dict of services can be the port of ``org.app``: the fields of a service
+decide.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, Union
 
 from gocore_etcd._internal.config.notation import parsed
 from gocore_etcd._internal.config.written import Part, Plain
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 Kinds: TypeAlias = list[Any]
 """The types that a value may have: the members of a union, or one type."""
@@ -142,8 +143,8 @@ def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[s
             has_field = any(shape.has(*entry) for entry in value.items())
             for name, below in value.items():
                 if not shape.has(name, below) and (shape.fits(below) or not has_field):
-                    text = "%s is ignored: %r is no field there; if %r is one name, save it again"
-                    say(logging.WARNING, text, join(join(path, key), name), name, f"{key}.{name}")
+                    text = "%s is ignored: %r is not a field there; if %r is one name, save it again"
+                    emit(logging.WARNING, text, join(join(path, key), name), name, f"{key}.{name}")
             yield key, value
 
 

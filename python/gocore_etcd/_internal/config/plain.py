@@ -47,7 +47,7 @@ def plain(value: object, path: str) -> object:
         return sorted(value, key=repr)
     if (string := formatted(value)) is not None:
         return string
-    raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: give a plain value, such as text")
+    raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
 
 
 def public(value: Any) -> Any:

@@ -1,6 +1,6 @@
 """Validation of the values of a document by a pydantic model.
 
-Only the model knows which of its fields want a text, and says so by its errors. There, a value without quotes becomes
+Only the model knows which of its fields need a string, and its errors show that. There, a value without quotes becomes
 the text that was written.
 """
 
@@ -17,11 +17,11 @@ from gocore_etcd._internal.config.plain import dumped, key_of
 from gocore_etcd._internal.config.written import Part, Plain, Variable, bare
 from gocore_etcd._native import Document
 
-_WANT_TEXT: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
-"""How the errors begin that a text may solve."""
+_NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
+"""The prefixes of the error types that a string may solve."""
 
 
-_WANT_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
+_NEEDS_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
 
 
 def validated(kind: Any, written: Any, options: dict[str, Any]) -> Any:
@@ -106,10 +106,10 @@ def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> boo
     if problem.startswith("time_delta_") and (duration := _duration(value)) is not None:
         above[key] = duration
         return True
-    if isinstance(value, Variable) and problem in _WANT_COLLECTION:
+    if isinstance(value, Variable) and problem in _NEEDS_COLLECTION:
         above[key] = value.parsed
         return True
-    if isinstance(value, Plain) and value.value is not None and problem.startswith(_WANT_TEXT):
+    if isinstance(value, Plain) and value.value is not None and problem.startswith(_NEEDS_STRING):
         above[key] = value.text
         return True
     return False

@@ -101,7 +101,7 @@ def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
 
 
 def has_values(error: BaseException) -> bool:
-    """Whether the text of an exception contains values, as pydantic's does."""
+    """Whether the message of an exception contains values, as pydantic's does."""
     return hasattr(error, "error_count")
 
 

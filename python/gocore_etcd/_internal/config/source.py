@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, TypeAlias
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy, lifetime
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._time import Timeout, request_limit
+from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._config_source import ConfigChange, ConfigVersion
@@ -34,36 +34,36 @@ class SourceBase:
         return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._native.place!r}>"
 
     def _load(self, timeout: Timeout) -> Call[_native.Document]:
-        op, native, nanos = "config.load", self._native, request_limit("config.load", timeout)
+        op, native, nanos = "config.load", self._native, request_timeout_ns("config.load", timeout)
         return Call(op, lambda: _native.config_load(native, nanos), same)
 
     def _save(
         self, document: _native.Document | Settings, if_revision: int | None, message: str, timeout: Timeout
     ) -> Call[int]:
-        op, native, nanos = "config.save", self._native, request_limit("config.save", timeout)
+        op, native, nanos = "config.save", self._native, request_timeout_ns("config.save", timeout)
         if if_revision is not None and if_revision < 0:
             raise invalid(op, "if_revision", "must not be negative")
         wanted = document if isinstance(document, _native.Document) else _native.Document(document)
-        message = text(op, "message", message)
+        message = string(op, "message", message)
         return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), same)
 
     def _history(self, timeout: Timeout) -> Call[list[ConfigVersion]]:
-        op, native, nanos = "config.history", self._native, request_limit("config.history", timeout)
+        op, native, nanos = "config.history", self._native, request_timeout_ns("config.history", timeout)
         return Call(op, lambda: native.history(nanos), lazy.config_source.read_versions)
 
     def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
         op, native = "config.load_version", self._native
-        nanos, version = request_limit(op, timeout), _integer(op, "version", version)
+        nanos, version = request_timeout_ns(op, timeout), _integer(op, "version", version)
         return Call(op, lambda: native.load_version(nanos, version), same)
 
     def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
         op, native = "config.rollback", self._native
-        nanos, message = request_limit(op, timeout), text(op, "message", message)
+        nanos, message = request_timeout_ns(op, timeout), string(op, "message", message)
         version, if_revision = _integer(op, "version", version), _integer(op, "if_revision", if_revision)
         return Call(op, lambda: native.rollback(nanos, version, if_revision, message), same)
 
     def _forget_history(self, timeout: Timeout) -> Call[None]:
-        op, native, nanos = "config.forget_history", self._native, request_limit("config.forget_history", timeout)
+        op, native, nanos = "config.forget_history", self._native, request_timeout_ns("config.forget_history", timeout)
         return Call(op, lambda: native.forget_history(nanos), nothing)
 
     def _changes(self) -> Events[ConfigChange]:
@@ -97,12 +97,12 @@ def in_etcd(
 ) -> _native.ConfigSource:
     """Return the native source of a configuration in etcd."""
     op = "config.source"
-    native, limit = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
-    return _native.config_source(native, text(op, "name", name), allow_nested_name, history, limit)
+    native, limit = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return _native.config_source(native, string(op, "name", name), allow_nested_name, history, limit)
 
 
 def in_file(path: str | os.PathLike[str], name: str) -> _native.ConfigSource:
     """Return the native source of a YAML file."""
     op = "config.file"
     lifetime.start_threads(op)
-    return _native.config_file(os.fspath(path), text(op, "name", name))
+    return _native.config_file(os.fspath(path), string(op, "name", name))

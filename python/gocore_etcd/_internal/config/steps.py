@@ -14,7 +14,7 @@ from gocore_etcd._internal.config.settings import Form, has_values, reason
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._internal.shared.handlers import decision, is_async
 from gocore_etcd._native import Document
-from gocore_etcd._time import DEFAULT_LIMIT, Remaining, request_limit
+from gocore_etcd._time import DEFAULT_TIMEOUT, Remaining, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.config.plain import Settings
@@ -27,7 +27,7 @@ R = TypeVar("R")
 Steps: TypeAlias = Generator[Call[Any], Any, R]
 """The steps of a method, for both ways of waiting. It yields calls and receives their results."""
 
-UNLIMITED: Final = Remaining(DEFAULT_LIMIT)
+UNLIMITED: Final = Remaining(DEFAULT_TIMEOUT)
 
 
 @dataclass(slots=True)
@@ -66,33 +66,33 @@ class ManagerSteps(Generic[T]):
             raise WrongContextError(f"config.get: wrong context: {why}", op="config.get", key=self._name)
         return in_force.settings
 
-    def _reading(self, timeout: Timeout) -> Steps[T]:
-        yield from self._read(Remaining(request_limit("config.read", timeout)))
+    def _read_steps(self, timeout: Timeout) -> Steps[T]:
+        yield from self._read(Remaining(request_timeout_ns("config.read", timeout)))
         return self.get()
 
     def _read(self, left: Remaining, *, watches: bool = False, waits: bool = False) -> Steps[None]:
         op, native = "config.read", self._native
         candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), same)
-        yield from self._deciding(candidate, left)
+        yield from self._accept_or_refuse(candidate, left)
 
-    def _writing(self, settings: T, timeout: Timeout) -> Steps[None]:
-        yield from self._storing(settings, Remaining(request_limit("config.write", timeout)), self._native.given())
+    def _write_steps(self, settings: T, timeout: Timeout) -> Steps[None]:
+        yield from self._store(settings, Remaining(request_timeout_ns("config.write", timeout)), self._native.given())
 
-    def _updating(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
+    def _update_steps(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
         if not callable(change) or is_async(change):
             raise TypeError("change must be a plain function")
-        left = Remaining(request_limit("config.update", timeout))
+        left = Remaining(request_timeout_ns("config.update", timeout))
         while True:
             yield from self._read(left)
             given = self._native.given()
             settings = copy.deepcopy(given.value.settings)
             changed = change(settings)
             with suppress(ConflictError):
-                yield from self._storing(settings if changed is None else changed, left, given, is_strict=True)
+                yield from self._store(settings if changed is None else changed, left, given, is_strict=True)
                 return self.get()
-            # Somebody else has succeeded meanwhile, so this is not repeated without end.
+            # A conflict means that another client has made progress, so this loop terminates.
 
-    def _storing(
+    def _store(
         self,
         settings: T,
         left: Remaining,
@@ -108,10 +108,10 @@ class ManagerSteps(Generic[T]):
         candidate = yield Call(op, lambda: _native.config_write(native, left(), written, given, is_strict), same)
         # If another layer overrides a written value, the settings to be stored differ from those to be in force: check
         # both.
-        yield from self._deciding(candidate, left, None if written == candidate.document else written, settings)
+        yield from self._accept_or_refuse(candidate, left, None if written == candidate.document else written, settings)
         self._form.like = settings
 
-    def _deciding(
+    def _accept_or_refuse(
         self,
         candidate: ConfigCandidate,
         left: Remaining = UNLIMITED,
@@ -121,30 +121,30 @@ class ManagerSteps(Generic[T]):
         """Put the candidate in force, or refuse it and raise the reason."""
         try:
             if written is not None:
-                self._judge(written, like)
-            judged = self._judge(candidate.document, like)
+                self._validated(written, like)
+            accepted = self._validated(candidate.document, like)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
-            document = judged.document
+            document = accepted.document
             yield Call(
                 "config.write",
-                lambda: _native.config_accept(candidate, left(), document, judged),
+                lambda: _native.config_accept(candidate, left(), document, accepted),
                 nothing,
             )
             return
-        # Outside the `except` block. Otherwise the new exception would refer to the first one, whose text may contain
-        # values.
+        # Outside the `except` block. Otherwise the new exception would refer to the first one, whose message may
+        # contain values.
         refusal = candidate.refuse(why)
         try:
             if not isinstance(refusal, _native.ConfigCandidate):
                 raise refusal from cause
-            yield from self._deciding(refusal, left)
+            yield from self._accept_or_refuse(refusal, left)
         finally:
             # Their tracebacks refer to this frame, see `call.result`.
             del cause, refusal
 
-    def _judge(self, document: Document, like: T | None) -> InForce[T]:
+    def _validated(self, document: Document, like: T | None) -> InForce[T]:
         settings = self._form.settings(document, like)
         if self._validate is not None and decision(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")

@@ -1,6 +1,6 @@
 """Conversion of the values of a document to the types of a program's annotations.
 
-Scalars are converted as everywhere in this library; for example, text that is exactly a number fits a field for
+Scalars are converted as everywhere in this library; for example, a string that is exactly a number fits a field for
 numbers. Names match regardless of case, ``_`` and ``-``.
 """
 
@@ -26,15 +26,15 @@ Read: TypeAlias = Callable[[Any, str], Any]
 """Converts a value, as ``written.py`` has it, to its type. The second argument is its path, for errors."""
 
 
-class UnfitError(ValueError):
-    """A value does not fit its field. The text has the path and types, not the value, which may be a secret."""
+class TypeMismatchError(ValueError):
+    """A value does not fit its field. The message has the path and types, not the value, which may be a secret."""
 
-    def __init__(self, path: str, wanted: str, value: object, *, is_text: bool = False) -> None:
-        """Create the error from the path, the expected type, the value, and whether a text would fit."""
+    def __init__(self, path: str, wanted: str, value: object, *, is_string: bool = False) -> None:
+        """Create the error from the path, the expected type, the value, and whether a string would fit."""
         value = bare(value)
         found = "null" if value is None else "dict" if isinstance(value, dict) else type(value).__name__
         # In YAML the value may have been written as `no` or `1.10`.
-        hint = ": write it in quotes" if is_text and isinstance(value, (bool, float)) else ""
+        hint = ": write it in quotes" if is_string and isinstance(value, (bool, float)) else ""
         super().__init__(f"{path}: expected {wanted}, found {found}{hint}")
 
 
@@ -100,7 +100,7 @@ def _scalar(annotation: Annotation) -> Read:
             return value.text
         made = None if isinstance(value, dict | list) else config_scalar(bare(value), kind)
         if made is None:
-            raise UnfitError(path, kind, value, is_text=kind == "str")
+            raise TypeMismatchError(path, kind, value, is_string=kind == "str")
         return made
 
     return read
@@ -128,7 +128,7 @@ def _choice(choices: list[Any], value: Any, path: str) -> Any:
         if choice is not None and fold(str(choice)) == fold(text):
             return choice
     wanted = " or ".join("null" if choice is None else str(choice) for choice in choices)
-    raise UnfitError(path, wanted, value, is_text=any(isinstance(choice, str) for choice in choices))
+    raise TypeMismatchError(path, wanted, value, is_string=any(isinstance(choice, str) for choice in choices))
 
 
 def _enum(annotation: Annotation) -> Read:
@@ -136,8 +136,8 @@ def _enum(annotation: Annotation) -> Read:
     choices = [member.value for member in kind]
 
     def read(value: Any, path: str) -> Any:
-        # Outside an `except` block. Otherwise the new exception would refer to the first one, whose text contains the
-        # value.
+        # Outside an `except` block. Otherwise the new exception would refer to the first one, whose message contains
+        # the value.
         with suppress(ValueError):
             return kind(bare(value))
         return kind(_choice(choices, value, path))
@@ -155,7 +155,7 @@ def _notation(annotation: Annotation) -> Read:
         found = value.text if isinstance(value, Plain) else bare(value)
         made = parsed(annotation.kind, str(found)) if type(found) in {str, int, float} else None
         if made is None:
-            raise UnfitError(path, NOTATIONS[annotation.kind][1], value)
+            raise TypeMismatchError(path, NOTATIONS[annotation.kind][1], value)
         return made
 
     return read
@@ -168,7 +168,7 @@ def _union(annotation: Annotation) -> Read:
     def read(value: Any, path: str) -> Any:
         if is_optional and isinstance(value, Part) and value.is_cleared:
             return None
-        # Try the value's own type first: for `int | str`, the text "1" stays text.
+        # Try the value's own type first: for `int | str`, the string "1" stays a string.
         found = type(bare(value))
         ordered = [each for _, each in sorted(readers, key=lambda reader: reader[0] is not found)]
         for each in ordered:
@@ -191,7 +191,7 @@ def _list(annotation: Annotation) -> Read:
         items = collection(value)
         items = [] if items is None else items
         if not isinstance(items, list) or (is_fixed and len(items) != len(readers)):
-            raise UnfitError(path, f"list of {len(readers)}" if is_fixed else "list", value)
+            raise TypeMismatchError(path, f"list of {len(readers)}" if is_fixed else "list", value)
         each = readers if is_fixed else readers * len(items)
         return make(each[index](item, f"{path}[{index}]") for index, item in enumerate(items))
 
@@ -209,7 +209,7 @@ def _dict(annotation: Annotation) -> Read:
         entries = collection(value)
         entries = {} if entries is None else entries
         if not isinstance(entries, dict):
-            raise UnfitError(path, "dict", value)
+            raise TypeMismatchError(path, "dict", value)
         return dict(_entries(dict(joined(entries, shape, path)), each, path, ""))
 
     return read
@@ -222,7 +222,7 @@ def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iter
         is_divided = isinstance(entry, Part) and entry.from_dots
         try:
             read = each(entry, join(path, name))
-        except UnfitError:
+        except TypeMismatchError:
             if not is_divided:
                 raise
         else:
@@ -253,7 +253,7 @@ class _Fields:
         entries = collection(value)
         entries = {} if entries is None else entries
         if not isinstance(entries, dict):
-            raise UnfitError(path, "dict", value)
+            raise TypeMismatchError(path, "dict", value)
         given = {}
         for key, entry in entries.items():
             name = key if key in self._readers else self._names.get(fold(key))

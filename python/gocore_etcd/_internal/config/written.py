@@ -8,7 +8,7 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Plain:
-    """A null, boolean or number that was written without quotes. Where a text belongs, it is the text."""
+    """A null, boolean or number that was written without quotes. A string field gets its source text."""
 
     value: Any
     text: str

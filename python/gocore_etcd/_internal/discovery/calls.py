@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, TypeAlias
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text, texts
+from gocore_etcd._internal.shared.arguments import string, texts
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import decision
-from gocore_etcd._time import Seconds, limit, nanoseconds, request_limit
+from gocore_etcd._time import Seconds, limit, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._discovery import Instances, ServiceEvent
@@ -28,25 +28,25 @@ Where: TypeAlias = Mapping[str, str] | Callable[["Descriptor"], object]
 def discover(client: ClientBase, name: str, timeout: Timeout) -> Call[Instances]:
     """List the instances of a service."""
     op = "discovery.discover"
-    native, service, nanos = client._connected(op), text(op, "name", name), request_limit(op, timeout)  # noqa: SLF001
+    native, service, nanos = client._connected(op), string(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.discovery_discover(native, nanos, service), lazy.discovery.read_instances)
 
 
 def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
     """List the names of all services."""
     op = "discovery.services"
-    native, nanos = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.discovery_services(native, nanos), same)
 
 
 def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
     """Start watching a service."""
     op = "discovery.watch"
-    native, service = client._connected(op), text(op, "name", name)  # noqa: SLF001
+    native, service = client._connected(op), string(op, "name", name)  # noqa: SLF001
     return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.read_event)
 
 
-def _deciding(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
+def _accept_or_refuse(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
     return lambda instance: decision(where(instance))
 
 
@@ -56,7 +56,7 @@ class ServiceViewBase:
     def __init__(self, client: ClientBase, name: str, keep_last: Seconds) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
-        self._name = text("discovery.view", "name", name)
+        self._name = string("discovery.view", "name", name)
         nanos = nanoseconds("discovery.view", "keep_last", keep_last)
         self._native = _native.discovery_view(client._connected("discovery.view"), name, nanos)  # noqa: SLF001
 
@@ -77,7 +77,7 @@ class ServiceViewBase:
     ) -> Descriptor | None:
         """Return the instances in turn (round robin); None if there are none. Sends nothing and never waits.
 
-        Each thread has its turn, so the instance after a failed call is another one. The turns start at a random
+        Each thread has its own position, so the call after a failed one gets another instance. It starts at a random
         instance, so that the clients of a fleet do not all call the same instance first. Instances with reported
         failures are avoided, see :meth:`report_failure`.
 
@@ -86,9 +86,9 @@ class ServiceViewBase:
                 function those for which it returns a true value. It is called with every instance.
             prefer: prefer the instances whose metadata has all these entries. The others are the fallback: they are
                 chosen while no preferred one is listed, or all of those are avoided.
-            key: choose the instance by this text instead of in turn (consistent hashing). Every process, in every
-                language, chooses the same one. When an instance comes or goes, only the keys that it gets or had go to
-                another instance.
+            key: choose the instance by this string instead of in turn (consistent hashing). Every process, in every
+                language, chooses the same one. When an instance is added or removed, only the keys that it gets or had
+                go to another instance.
             weighted: give each instance a share of the calls, or of the keys, that is proportional to its metadata
                 entry ``weight``: a number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it
                 counts as 1 too, and the log has a warning.
@@ -138,23 +138,23 @@ class ServiceViewBase:
     ) -> _native.ServiceCall | None:
         op, required, function = "discovery.pick", {}, None
         if callable(where):
-            function = _deciding(where)
+            function = _accept_or_refuse(where)
         elif where is not None:
             if not isinstance(where, Mapping):
                 raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
             required = texts(op, "where", where)
         preferred = {} if prefer is None else texts(op, "prefer", prefer)
-        name = None if key is None else text(op, "key", key)
+        name = None if key is None else string(op, "key", key)
         return self._native.call((required, preferred), function, name, bool(weighted))
 
     def report_failure(self, instance: Descriptor) -> None:
         """Report that a call of this instance has failed, because it could not be reached or did not answer.
 
         Picks avoid it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries
-        it, and another one every 20 s, until :meth:`report_success` or until it is registered anew. If all instances
+        it, and another one every 20 s, until :meth:`report_success` or until it is registered again. If all instances
         are avoided, all are returned again.
 
-        This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at
+        This affects only the picks of this view. It is ignored if the instance is no longer listed at
         this address. Sends nothing and never waits.
         """
         self._report(instance, succeeded=False)
@@ -162,7 +162,7 @@ class ServiceViewBase:
     def report_success(self, instance: Descriptor) -> None:
         """Report that a call of this instance has succeeded, which ends the effect of :meth:`report_failure`.
 
-        It does so even if the call began before the failure. :meth:`call` tells these cases apart.
+        It does so even if the call began before the failure. :meth:`call` distinguishes these cases.
         """
         self._report(instance, succeeded=True)
 
@@ -183,7 +183,7 @@ class ServiceViewBase:
     def age(self) -> float:
         """Return for how many seconds changes may have been missing from the list; 0 while they arrive at once.
 
-        While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep
+        While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep
         calling them.
         """
         return self._native.age()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._errors import EtcdError, UnavailableError
 from gocore_etcd._internal.shared.handlers import decision
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,7 +33,7 @@ FAILURES: Final = {
     "aiohttp": ("ClientConnectionError", "ClientPayloadError"),
     "httpx": ("NetworkError", "RemoteProtocolError", "TimeoutException"),
 }
-"""Exceptions of other modules that are no ConnectionError or TimeoutError, and have none as their cause."""
+"""Exceptions of other modules that are neither ConnectionError nor TimeoutError, and have none as their cause."""
 
 
 class ServiceCall:
@@ -75,7 +75,7 @@ class ServiceCall:
         try:
             return bool(decision(self._rule(error)))
         except Exception:  # noqa: BLE001 - it must not replace the exception of the block
-            say(logging.ERROR, "failure_if of a call raised", trace=True)
+            emit(logging.ERROR, "failure_if of a call raised", trace=True)
             return False
 
     async def __aenter__(self) -> Descriptor:

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, nothing
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.held import OwnedBase, at_once
-from gocore_etcd._time import Seconds, Timeout, limit, nanoseconds, request_limit
+from gocore_etcd._internal.shared.held import OwnedBase, single_attempt
+from gocore_etcd._time import Seconds, Timeout, limit, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,11 +47,11 @@ class LeadershipBase(OwnedBase):
 
     def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
         op, native = "election.proclaim", self._native
-        name, nanos = text(op, "identity", identity), request_limit(op, timeout)
+        name, nanos = string(op, "identity", identity), request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), nothing)
 
     def _leader(self, timeout: Timeout) -> Call[Leader | None]:
-        op, native, nanos = "election.leader", self._native, request_limit("election.leader", timeout)
+        op, native, nanos = "election.leader", self._native, request_timeout_ns("election.leader", timeout)
         return Call(op, lambda: _native.leadership_leader(native, nanos), lazy.election.read_leader)
 
     def _observe(self) -> Events[Leader | None]:
@@ -69,7 +69,7 @@ class ObservationBase:
     def is_current(self) -> bool:
         """Return whether changes arrive as they happen. Sends nothing and never waits.
 
-        False before the first answer, and while etcd is unavailable or denies access. Then somebody else may already
+        False before the first answer, and while etcd is unavailable or denies access. Then another client may already
         lead.
         """
         return self._events.is_current()
@@ -95,24 +95,24 @@ def campaign(  # noqa: PLR0917
 ) -> Call[L]:
     """Campaign for a leadership, or try once if the timeout is 0."""
     op = "election.campaign"
-    native, name, shown = client._connected(op), text(op, "key", key), text(op, "identity", identity)  # noqa: SLF001
+    native, name, shown = client._connected(op), string(op, "key", key), string(op, "identity", identity)  # noqa: SLF001
     nanos, ttl_nanos = limit(op, timeout), nanoseconds(op, "ttl", ttl)
     made = partial(make, client)
     if nanos != 0:
         return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), made)
-    finish = at_once(op, name, "somebody else leads or campaigns", made)
+    finish = single_attempt(op, name, "another client leads or campaigns", made)
     return Call(op, lambda: _native.election_try_campaign(native, name, shown, ttl_nanos), finish)
 
 
 def leader(client: ClientBase, key: str, timeout: Timeout) -> Call[Leader | None]:
     """Read who leads."""
     op = "election.leader"
-    native, name, nanos = client._connected(op), text(op, "key", key), request_limit(op, timeout)  # noqa: SLF001
+    native, name, nanos = client._connected(op), string(op, "key", key), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.election_leader(native, nanos, name), lazy.election.read_leader)
 
 
 def observe(client: ClientBase, key: str) -> Events[Leader | None]:
     """Start observing who leads."""
     op = "election.observe"
-    native, name = client._connected(op), text(op, "key", key)  # noqa: SLF001
+    native, name = client._connected(op), string(op, "key", key)  # noqa: SLF001
     return Events(client, op, lambda: _native.election_observe(native, name), lazy.election.read_leader)

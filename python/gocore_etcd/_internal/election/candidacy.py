@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.held import ReleasableBase
 from gocore_etcd._time import Seconds, nanoseconds
@@ -37,13 +37,13 @@ class CandidacyBase(ReleasableBase):
         """Return whether it leads now. Compares clocks, sends nothing and never waits."""
         return self._native.is_leader()
 
-    def _shown(self) -> str:
+    def _describe(self) -> str:
         return f"{self.key!r} {'leads' if self.is_leader() else 'not leading'}"
 
-    def _news(self) -> Events[CandidacyState]:
+    def _state_events(self) -> Events[CandidacyState]:
         native = self._native
         states = Events(
-            self._client, "election.candidacy", lambda: _native.candidacy_news(native), lazy.election.read_state
+            self._client, "election.candidacy", lambda: _native.candidacy_states(native), lazy.election.read_state
         )
         states.is_urgent = True
         return states
@@ -52,5 +52,5 @@ class CandidacyBase(ReleasableBase):
 def begin(client: ClientBase, key: str, identity: str, ttl: Seconds) -> _native.Candidacy:
     """Start campaigning in the background."""
     op = "election.candidacy"
-    native, name, shown = client._connected(op), text(op, "key", key), text(op, "identity", identity)  # noqa: SLF001
+    native, name, shown = client._connected(op), string(op, "key", key), string(op, "identity", identity)  # noqa: SLF001
     return _native.election_candidacy(native, name, shown, nanoseconds(op, "ttl", ttl))

@@ -6,7 +6,7 @@ import logging
 from typing import Final
 
 from gocore_etcd._errors import EtcdError, LostError
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 _MIN_PAUSE: Final = 0.05
 _MAX_PAUSE: Final = 2.0
@@ -37,7 +37,7 @@ def is_temporary(failure: EtcdError) -> bool:
     """Return whether a campaign or a release should be tried again: etcd is unavailable, or the session was lost."""
     if not failure.retryable and not isinstance(failure, LostError):
         return False
-    say(logging.DEBUG, "trying again after a failure: %s", failure)
+    emit(logging.DEBUG, "trying again after a failure: %s", failure)
     return True
 
 
@@ -48,5 +48,5 @@ def was_lost(failure: EtcdError) -> bool:
     """
     if isinstance(failure, LostError):
         return True
-    say(logging.DEBUG, "resigning after the work failed: %s", failure)
+    emit(logging.DEBUG, "resigning after the work failed: %s", failure)
     return False

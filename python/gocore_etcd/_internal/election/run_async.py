@@ -27,7 +27,7 @@ async def run(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Lea
     backoff = Backoff()
     while True:
         leadership = await _retry(campaign)
-        begun = time.monotonic()
+        started = time.monotonic()
         try:
             value = await _while_leading(leadership, work)
         except LostError:
@@ -42,22 +42,22 @@ async def run(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Lea
             if isinstance(value, Again):
                 # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
                 # the session lives.
-                await _retry(partial(_give_back, leadership))
+                await _retry(partial(_release, leadership))
             elif not await _resign(leadership):
                 return value
-        await asyncio.sleep(backoff.after(time.monotonic() - begun))
+        await asyncio.sleep(backoff.after(time.monotonic() - started))
 
 
 async def _retry(attempt: Callable[[], Awaitable[T]]) -> T:
     backoff = Backoff()
     while True:
-        begun = time.monotonic()
+        started = time.monotonic()
         try:
             return await attempt()
         except EtcdError as failure:
             if not is_temporary(failure):
                 raise
-        await asyncio.sleep(backoff.after(time.monotonic() - begun))
+        await asyncio.sleep(backoff.after(time.monotonic() - started))
 
 
 async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Awaitable[T | Again]]) -> T | Again:
@@ -83,7 +83,7 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
         raise
 
 
-async def _give_back(leadership: Leadership) -> None:
+async def _release(leadership: Leadership) -> None:
     with suppress(LostError):
         await leadership.resign()
 
@@ -91,7 +91,7 @@ async def _give_back(leadership: Leadership) -> None:
 async def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._leaving(body) as timeout:  # noqa: SLF001
+        with leadership._block_exit(body) as timeout:  # noqa: SLF001
             await leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

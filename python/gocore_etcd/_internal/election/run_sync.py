@@ -25,7 +25,7 @@ def run(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Aga
     backoff = Backoff()
     while True:
         leadership = _retry(campaign)
-        begun = time.monotonic()
+        started = time.monotonic()
         try:
             value = work(leadership)
         except LostError:
@@ -40,25 +40,25 @@ def run(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Aga
             if isinstance(value, lazy.election.Again):
                 # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
                 # the session lives.
-                _retry(partial(_give_back, leadership))
+                _retry(partial(_release, leadership))
             elif not _resign(leadership):
                 return value
-        time.sleep(backoff.after(time.monotonic() - begun))
+        time.sleep(backoff.after(time.monotonic() - started))
 
 
 def _retry(attempt: Callable[[], T]) -> T:
     backoff = Backoff()
     while True:
-        begun = time.monotonic()
+        started = time.monotonic()
         try:
             return attempt()
         except EtcdError as failure:
             if not is_temporary(failure):
                 raise
-        time.sleep(backoff.after(time.monotonic() - begun))
+        time.sleep(backoff.after(time.monotonic() - started))
 
 
-def _give_back(leadership: Leadership) -> None:
+def _release(leadership: Leadership) -> None:
     with suppress(LostError):
         leadership.resign()
 
@@ -66,7 +66,7 @@ def _give_back(leadership: Leadership) -> None:
 def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._leaving(body) as timeout:  # noqa: SLF001
+        with leadership._block_exit(body) as timeout:  # noqa: SLF001
             leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

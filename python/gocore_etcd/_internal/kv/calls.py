@@ -10,7 +10,7 @@ from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_
 from gocore_etcd._internal.shared.call import Call, same
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.held import OwnedBase
-from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 from gocore_etcd._time import limit as wait_limit
 from gocore_etcd._txn import (
     Listing,
@@ -50,7 +50,7 @@ class KvBase:
         wanted, at, limit = (
             key_bytes(op, "key", key),
             revision_number(op, "revision", revision),
-            request_limit(op, timeout),
+            request_timeout_ns(op, timeout),
         )
         if not isinstance(serializable, bool):
             raise TypeError(f"serializable must be bool, not {type(serializable).__name__}")
@@ -62,25 +62,25 @@ class KvBase:
 
     def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
-            raise TypeError(f"range must be a Range, not {type(range).__name__}: say Range.prefix(...)")
-        native, limit = self._native, request_limit("kv.list", timeout)
+            raise TypeError(f"range must be a Range, not {type(range).__name__}: use Range.prefix(...)")
+        native, limit = self._native, request_timeout_ns("kv.list", timeout)
         return Call("kv.list", lambda: _native.kv_list(native, limit, range), read_listing)
 
     def _put(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int]:
         op, native = "kv.put", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         under = lease_id(op, lease)
         return Call(op, lambda: _native.kv_put(native, limit, wanted, content, under), same)
 
     def _put_with_prev(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[PutResult]:
         op, native = "kv.put_with_prev", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         under = lease_id(op, lease)
         return Call(op, lambda: _native.kv_put_with_prev(native, limit, wanted, content, under), read_put)
 
     def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
         op, native = "kv.put_if_absent", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         return Call(op, partial(_native.kv_put_if_absent, native, limit, wanted, content, lease_id(op, lease)), same)
 
     def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
@@ -98,17 +98,17 @@ class KvBase:
         timeout: Timeout,
     ) -> Call[P]:
         op, native = "kv.publish", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         start = partial(_native.kv_publish, native, limit, wanted, content, nanoseconds(op, "ttl", ttl), flags)
         return Call(op, start, partial(make, self._client))
 
     def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
         op, native = "kv.delete_with_prev", self._native
-        wanted, limit = as_range(op, key), request_limit(op, timeout)
+        wanted, limit = as_range(op, key), request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.kv_delete_with_prev(native, limit, wanted), read_listing)
 
     def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
-        native, wanted, limit = self._native, as_range("kv.delete", key), request_limit("kv.delete", timeout)
+        native, wanted, limit = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)
         return Call("kv.delete", lambda: _native.kv_delete(native, limit, wanted), same)
 
     def _txn(
@@ -119,7 +119,7 @@ class KvBase:
         guard: OwnedBase | _native.Guard | None,
         timeout: Timeout,
     ) -> Call[TxnResult]:
-        native, plan, limit = self._native, Op.txn(when, then, otherwise), request_limit("kv.commit", timeout)
+        native, plan, limit = self._native, Op.txn(when, then, otherwise), request_timeout_ns("kv.commit", timeout)
         if not isinstance(guard, OwnedBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]

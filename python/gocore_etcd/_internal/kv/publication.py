@@ -11,7 +11,7 @@ from gocore_etcd._internal.shared.call import Call, nothing
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.held import ReleasableBase
-from gocore_etcd._time import Timeout, request_limit
+from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -50,7 +50,7 @@ class PublishedBase(ReleasableBase):
         states = Events(self._client, f"{self._op}.on_state", self._native.changes, lazy.registry.RegistrationState)
         return Subscription(states, handler, self._runner()).begin()
 
-    def _shown(self) -> str:
+    def _describe(self) -> str:
         try:
             return f"{self._native.key!r} {self.state.value}"
         except WrongContextError:
@@ -66,7 +66,7 @@ class PublishedBase(ReleasableBase):
 
     def _pause(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
         op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
-        native, nanos = self._native, request_limit(op, timeout)
+        native, nanos = self._native, request_timeout_ns(op, timeout)
         return Call(op, lambda: native.pause(nanos, is_paused), nothing)
 
     def _release(self, timeout: Timeout) -> Call[None]:
@@ -81,7 +81,7 @@ class PublishedBase(ReleasableBase):
 
 
 def keep(published: P) -> P:
-    """Make the client keep the key in etcd, even if nobody else refers to this object any more."""
+    """Make the client keep the key in etcd, even if this object is no longer referenced."""
     kept, native = published._client._kept, published._native  # noqa: SLF001
     # Signal handlers run only after function calls, and none follows. So either the caller gets the object, or the key
     # is removed.
@@ -104,5 +104,5 @@ class PublicationBase(PublishedBase):
 
     def _update(self, value: Value, timeout: Timeout) -> Call[None]:
         op, native = "publication.update", self._native
-        content, nanos = value_bytes("value", value), request_limit(op, timeout)
+        content, nanos = value_bytes("value", value), request_timeout_ns(op, timeout)
         return Call(op, lambda: native.update(nanos, content), nothing)

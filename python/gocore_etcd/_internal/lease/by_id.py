@@ -9,7 +9,7 @@ from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.arguments import lease_id
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._leases import LeaseInfo
-from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.client import ClientBase
@@ -26,29 +26,29 @@ class LeasesBase:
 
     def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
         op, native = "leases.grant", self._native
-        limit, ttl_nanos = request_limit(op, timeout), nanoseconds(op, "ttl", ttl)
+        limit, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
         return Call(op, lambda: _native.leases_grant(native, limit, ttl_nanos), same)
 
     def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
         op, native = "leases.renew", self._native
-        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
         return Call(op, lambda: _native.leases_renew(native, limit, number), same)
 
     def _time_to_live(self, lease: LeaseBase | int, keys: bool, timeout: Timeout) -> Call[LeaseInfo | None]:
         op, native = "leases.time_to_live", self._native
-        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
         if not isinstance(keys, bool):
             raise TypeError(f"keys must be bool, not {type(keys).__name__}")
         return Call(op, lambda: _native.leases_time_to_live(native, limit, number, keys), _read_info)
 
     def _list(self, timeout: Timeout) -> Call[list[int]]:
         op, native = "leases.list", self._native
-        limit = request_limit(op, timeout)
+        limit = request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.leases_list(native, limit), same)
 
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native
-        limit, number = request_limit(op, timeout), _checked_id(op, lease)
+        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
         return Call(op, lambda: _native.leases_revoke(native, limit, number), nothing)
 
 

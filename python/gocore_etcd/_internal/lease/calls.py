@@ -10,7 +10,7 @@ from gocore_etcd._errors import LostError
 from gocore_etcd._internal.shared.arguments import LeaseArgument
 from gocore_etcd._internal.shared.call import Call
 from gocore_etcd._internal.shared.held import LosableBase
-from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,7 +41,7 @@ class LeaseBase(LosableBase, LeaseArgument):
         """
         return self._native.is_held()
 
-    def _shown(self) -> str:
+    def _describe(self) -> str:
         return f"{self.id:x} {'alive' if self._holds() else 'ended'}"
 
     def _check_entry(self) -> None:
@@ -54,5 +54,5 @@ def grant(
 ) -> Call[L]:
     """Grant a lease."""
     op = "lease.grant"
-    native, nanos, ttl_nanos = client._connected(op), request_limit(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+    native, nanos, ttl_nanos = client._connected(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
     return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make, client))

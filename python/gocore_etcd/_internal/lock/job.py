@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text
+from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, nothing
 from gocore_etcd._internal.shared.held import OwnedBase
-from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_limit, unix_millis
+from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, unix_millis
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -46,7 +46,7 @@ class RunBase(OwnedBase):
 
     def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
         op, native = "job.fail", self._native
-        nanos, why = request_limit(op, timeout), text(op, "reason", reason)
+        nanos, why = request_timeout_ns(op, timeout), string(op, "reason", reason)
         return Call(op, lambda: native.fail(nanos, why), nothing, cancels=False)
 
     def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
@@ -67,14 +67,14 @@ def once(
 ) -> Call[R | None]:
     """Start a job if its period was not started."""
     op = "job.once"
-    native, job = client._connected(op), text(op, "name", name)  # noqa: SLF001
+    native, job = client._connected(op), string(op, "name", name)  # noqa: SLF001
     if (every is None) == (due is None):
         raise invalid(op, "every", "pass either every or due")
     schedule = (
         0 if every is None else nanoseconds(op, "every", every),
         None if due is None else unix_millis(op, "due", due),
     )
-    nanos, ttl_nanos = request_limit(op, timeout), nanoseconds(op, "ttl", ttl)
+    nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
 
     def started(run: _native.Run | None) -> R | None:
         return None if run is None else make(client, run)
@@ -85,7 +85,7 @@ def once(
 def jobs(client: ClientBase, timeout: Timeout) -> Call[list[Job]]:
     """List the last run of each job."""
     op = "job.list"
-    native, nanos = client._connected(op), request_limit(op, timeout)  # noqa: SLF001
+    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.job_list(native, nanos), lambda found: [_job(fields) for fields in found])
 
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._internal.kv.publication import PublishedBase
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import text, texts
+from gocore_etcd._internal.shared.arguments import string, texts
 from gocore_etcd._internal.shared.call import Call, nothing
-from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -41,8 +41,8 @@ class RegistrationBase(PublishedBase):
         return self._native.info
 
     def _update(self, address: str | None, metadata: Mapping[str, str] | None, timeout: Timeout) -> Call[None]:
-        op, native, nanos = "registration.update", self._native, request_limit("registration.update", timeout)
-        place = None if address is None else text(op, "address", address)
+        op, native, nanos = "registration.update", self._native, request_timeout_ns("registration.update", timeout)
+        place = None if address is None else string(op, "address", address)
         facts = None if metadata is None else texts(op, "metadata", metadata)
         return Call(op, lambda: _native.registration_update(native, nanos, place, facts), nothing)
 
@@ -62,9 +62,9 @@ def register(  # noqa: PLR0917
     if not isinstance(descriptor, lazy.registry.Descriptor):
         raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
     for argument in ("name", "id", "address"):
-        text(op, argument, getattr(descriptor, argument))
+        string(op, argument, getattr(descriptor, argument))
     texts(op, "metadata", descriptor.metadata)
-    native, nanos, ttl_nanos = client._connected(op), request_limit(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+    native, nanos, ttl_nanos = client._connected(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
 
     def start() -> _native.Operation:
         return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())

@@ -61,7 +61,7 @@ class HealthCheck:
 
 
 def failure_of(result: object) -> str | None:
-    """Return why this result is a failure; None if it is none."""
+    """Return why this result is a failure; None if it is not."""
     if decision(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"

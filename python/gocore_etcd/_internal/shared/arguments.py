@@ -8,10 +8,10 @@ from typing import TypeAlias
 from gocore_etcd._errors import invalid
 
 Key: TypeAlias = str | bytes
-"""A key: text (as UTF-8) or bytes. It is a full key; the client's prefix is not added."""
+"""A key: a string (as UTF-8) or bytes. It is a full key; the client's prefix is not added."""
 
 Value: TypeAlias = str | bytes | bytearray | memoryview
-"""A value: text (as UTF-8) or bytes."""
+"""A value: a string (as UTF-8) or bytes."""
 
 
 def key_bytes(op: str, argument: str, key: Key) -> bytes:
@@ -23,7 +23,7 @@ def key_bytes(op: str, argument: str, key: Key) -> bytes:
     try:
         return key.encode()
     except UnicodeEncodeError as error:
-        raise invalid(op, argument, f"is no text: {error.reason}") from error
+        raise invalid(op, argument, f"is not UTF-8: {error.reason}") from error
 
 
 def value_bytes(argument: str, value: Value) -> bytes:
@@ -31,16 +31,16 @@ def value_bytes(argument: str, value: Value) -> bytes:
     if isinstance(value, bytes):
         return value
     if isinstance(value, str):
-        # Text that is not valid UTF-8, for example with a lone surrogate, raises Python's ValueError, which does not
-        # repeat the whole value.
+        # A string that is not valid UTF-8, for example with a lone surrogate, raises Python's ValueError, which does
+        # not repeat the whole value.
         return value.encode()
     if not isinstance(value, bytearray | memoryview):
         raise TypeError(f"{argument} must be str or bytes, not {type(value).__name__}")
     return bytes(value)
 
 
-def text(op: str, argument: str, value: str) -> str:
-    """Check that a name is text and can be encoded as UTF-8."""
+def string(op: str, argument: str, value: str) -> str:
+    """Check that a name is a string and can be encoded as UTF-8."""
     if not isinstance(value, str):
         raise TypeError(f"{argument} must be str, not {type(value).__name__}")
     key_bytes(op, argument, value)
@@ -48,10 +48,10 @@ def text(op: str, argument: str, value: str) -> str:
 
 
 def texts(op: str, argument: str, values: Mapping[str, str]) -> dict[str, str]:
-    """Check that a mapping has only text keys and values."""
+    """Check that a mapping has only string keys and values."""
     if not isinstance(values, Mapping):
         raise TypeError(f"{argument} must be a mapping of str to str, not {type(values).__name__}")
-    return {text(op, f"a key of {argument}", key): text(op, f"{argument}[{key!r}]", values[key]) for key in values}
+    return {string(op, f"a key of {argument}", key): string(op, f"{argument}[{key!r}]", values[key]) for key in values}
 
 
 class LeaseArgument:

@@ -7,16 +7,16 @@ from time import monotonic
 from typing import TYPE_CHECKING, Final
 
 from gocore_etcd._errors import DeadlineExceededError, LostError, UnavailableError
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._time import Timeout
 
-LIMIT: Final = 4.0
-"""How long all the blocks that are left one after another may wait for etcd, in seconds. A program that SIGTERM ends
-should have ended within 5 s."""
+TIMEOUT: Final = 4.0
+"""How long all the blocks that are left one after another may wait for etcd, in seconds. After SIGTERM, a program
+should exit within 5 s."""
 
 _MIN_TIMEOUT: Final = 0.001
 """The timeout when that time is used up. The release starts and continues in the background."""
@@ -26,29 +26,29 @@ _WAITED: Final = "_gocore_etcd_waited"
 
 
 class Outage:
-    """How long the ends of a client's blocks have just waited for etcd in vain. The next ones wait that much less."""
+    """How long a client's blocks have recently waited for an unavailable etcd. The next ones wait that much less."""
 
     def __init__(self) -> None:
         self._seconds = 0.0
         self._end = 0.0
 
     def waited(self) -> float:
-        """Return the seconds that still count. They are forgotten as fast as they have passed."""
+        """Return the seconds that still count. They decrease by one each second."""
         return max(0.0, self._seconds - (monotonic() - self._end))
 
     def add(self, seconds: float) -> None:
-        """Count the time that the end of a block has waited in vain."""
+        """Add the time that a block has waited for an unavailable etcd."""
         self._seconds, self._end = self.waited() + seconds, monotonic()
 
     def forget(self) -> None:
-        """Count nothing more: a new block begins, so what it holds was acquired."""
+        """Reset the time. A new block has acquired something, so etcd is available."""
         self._seconds = 0.0
 
 
-class Leaving:
-    """Determines the time limit for the release at the end of a block, and which exception leaves the block.
+class BlockExit:
+    """Determines the timeout for the release at the end of a block, and which exception leaves the block.
 
-    All blocks that are left one after another, by one exception or without any, share ``LIMIT``.
+    All blocks that are left one after another, by one exception or without any, share ``TIMEOUT``.
 
     If the release fails, LostError is always raised, unless the body was cancelled or interrupted, or has raised
     LostError itself. Other failures do not replace the exception of the body. If etcd was unavailable, no exception is
@@ -58,33 +58,33 @@ class Leaving:
     def __init__(self, outage: Outage, body: BaseException | None) -> None:
         self._outage = outage
         self._body = body
-        self._begun = 0.0
+        self._started = 0.0
 
     def __enter__(self) -> Timeout:
         waited = self._outage.waited() if self._body is None else max(self._outage.waited(), _waited(self._body))
-        self._begun = monotonic()
-        return max(LIMIT - waited, _MIN_TIMEOUT)
+        self._started = monotonic()
+        return max(TIMEOUT - waited, _MIN_TIMEOUT)
 
     def __exit__(
         self, kind: type[BaseException] | None, failure: BaseException | None, trace: TracebackType | None
     ) -> bool:
-        body, waited = self._body, monotonic() - self._begun
+        body, waited = self._body, monotonic() - self._started
         # If the body raised nothing, the failure itself is the exception that leaves the surrounding blocks.
         leaves = failure if body is None else body
         if leaves is not None:
             vars(leaves)[_WAITED] = _waited(leaves) + waited
         if not isinstance(failure, Exception):
             return False
-        if was_away := isinstance(failure, UnavailableError | DeadlineExceededError):
+        if was_unavailable := isinstance(failure, UnavailableError | DeadlineExceededError):
             self._outage.add(waited)
         if body is None:
-            if was_away:
-                say(logging.WARNING, "etcd was away, so not everything could be released: %s", failure)
-            return was_away
+            if was_unavailable:
+                emit(logging.WARNING, "etcd was unavailable, so not everything could be released: %s", failure)
+            return was_unavailable
         if isinstance(failure, LostError) and isinstance(body, Exception):
             return isinstance(body, LostError)
         body.add_note(f"and while releasing what the block held: {failure}")
-        say(logging.WARNING, "not everything could be released after %s: %s", type(body).__name__, failure)
+        emit(logging.WARNING, "not everything could be released after %s: %s", type(body).__name__, failure)
         return True
 
 

@@ -35,7 +35,7 @@ class Call(Generic[T]):
         self.op = op
         """The name of the operation in errors."""
         self.start = start
-        """Prepares the operation. It begins when somebody waits for its answer."""
+        """Prepares the operation. It starts when a caller waits for its answer."""
         self.finish = finish
         """Converts the native answer to the result."""
         self.cancels = cancels
@@ -100,9 +100,9 @@ class LockWaiter(dispatch.Waiter):
         self._done = Signal()
 
     def complete(self, answer: Answer) -> None:
-        """Let the thread go on; on the dispatcher's thread."""
+        """Wake the thread; on the dispatcher's thread."""
         self.answer = answer
-        self._done.give()
+        self._done.set()
 
     def wait(self) -> None:
         """Wait for the answer."""
@@ -126,7 +126,7 @@ def run_sync(call: Call[T]) -> T:
         if answer is None:
             waiter = LockWaiter()
             process.post(operation, waiter)
-            # Like all threads that wait when the program ends, this one then never returns.
+            # Like all threads that wait when the program exits, this one then never returns.
             waiter.wait()
             answer = waiter.answer
         return result(call.finish, answer)
@@ -136,7 +136,7 @@ def run_sync(call: Call[T]) -> T:
         if operation is not None and call.cancels:
             operation.cancel()
         # The traceback refers to this frame and to those of the functions called. They must not keep alive an answer
-        # that nobody will take. Nor the operation: if a signal came before it started, it may start only when it is
+        # that will never be taken. Nor the operation: if a signal came before it started, it may start only when it is
         # dropped.
         answer = waiter = operation = None
         clear_frames(error.__traceback__)

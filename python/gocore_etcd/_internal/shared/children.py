@@ -1,4 +1,4 @@
-"""The end of processes that call no ``atexit`` functions: those of multiprocessing and of billiard, for Celery."""
+"""Exit handling for processes that call no ``atexit`` functions: those of multiprocessing and Celery's billiard."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ if TYPE_CHECKING:
 
 def before_exit(end: Callable[[], None]) -> None:
     """Call a function at the end of this process if it is one of these. It may be called twice."""
-    # Both packages use these modules. A process that has not imported them is none of theirs, and importing them here
-    # would cost time.
+    # Both packages use these modules. A process that has not imported them is not one of theirs, and importing them
+    # here would cost time.
     if "multiprocessing.util" not in sys.modules:
         return
     from multiprocessing import process, util  # noqa: PLC0415

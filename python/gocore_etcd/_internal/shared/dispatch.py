@@ -30,9 +30,9 @@ class Waiter(ABC):
 
     number = 0
     """Set before it is registered, so that it can be forgotten wherever a signal interrupts that."""
-    while_ending = False
-    """Whether it gets its answer even while the program is ending. Threads of the application do not, because they
-    would race with the end of the interpreter."""
+    during_exit = False
+    """Whether it gets its answer even while the program is exiting. Threads of the application do not, because they
+    would race with the finalization of the interpreter."""
 
     @abstractmethod
     def complete(self, answer: Answer, /) -> None:
@@ -40,7 +40,7 @@ class Waiter(ABC):
 
 
 class Mailbox(Protocol):
-    """The mailbox of an event loop, as far as the end of the program needs it."""
+    """The mailbox of an event loop, with the methods that program exit needs."""
 
     def close(self) -> None:
         """Accept no more answers, so that the loop is not woken."""
@@ -59,7 +59,7 @@ class State:
         self.dispatcher = 0
         """The identifier of the dispatcher's thread."""
         self.ended = False
-        """Whether the program is ending and everything is being closed. Then most waiters get no more answers."""
+        """Whether the program is exiting and everything is being closed. Then most waiters get no more answers."""
 
     def post(self, operation: Operation, waiter: Waiter) -> None:
         """Start the operation if it has not started, and pass its answer to the waiter."""
@@ -81,20 +81,20 @@ class State:
 _state = State()
 
 
-def after_fork(begin_anew: Callable[[], None]) -> None:
+def after_fork(reset: Callable[[], None]) -> None:
     """Register a function that runs in every forked child before anything else."""
     # This function does not exist on systems without fork.
     if hasattr(os, "register_at_fork"):
-        os.register_at_fork(after_in_child=begin_anew)
+        os.register_at_fork(after_in_child=reset)
 
 
-def _begin_anew() -> None:
+def _reset_after_fork() -> None:
     # The parent's threads do not exist here.
     global _state  # noqa: PLW0603
     _state = State()
 
 
-after_fork(_begin_anew)
+after_fork(_reset_after_fork)
 
 
 def process() -> State:
@@ -103,15 +103,15 @@ def process() -> State:
 
 
 def running(op: str) -> State:
-    """Return the state of this process. Raise ClosedError if the program is ending."""
+    """Return the state of this process. Raise ClosedError if the program is exiting."""
     state = _state
     if state.ended:
-        raise ClosedError(f"{op}: closed: the program is ending", op=op)
+        raise ClosedError(f"{op}: closed: the program is exiting", op=op)
     return state
 
 
 def has_ended() -> bool:
-    """Whether the program is ending and everything is being closed."""
+    """Whether the program is exiting and everything is being closed."""
     return _state.ended
 
 
@@ -139,21 +139,21 @@ def begin(op: str) -> State:
 def run(state: State) -> None:
     """Pass on the answers of this process until its queue is closed."""
     state.dispatcher = threading.get_ident()
-    while _hand_out(state):
+    while _deliver(state):
         pass
 
 
-def _hand_out(state: State) -> bool:
-    # A separate function, so that an answer that nobody has taken is released now, not when the next one arrives.
+def _deliver(state: State) -> bool:
+    # A separate function, so that an answer that was not taken is released now, not when the next one arrives.
     answers = state.queue.take()
     if answers is None:
         return False
     for number, answer in answers:
         waiter, _ = state.waiting.pop(number, (None, None))
-        if waiter is not None and (waiter.while_ending or not state.ended):
+        if waiter is not None and (waiter.during_exit or not state.ended):
             try:
                 waiter.complete(answer)
             except Exception:  # noqa: BLE001
                 # The others still wait for their answers.
-                log.say(logging.ERROR, "an answer could not be passed on", trace=True)
+                log.emit(logging.ERROR, "an answer could not be passed on", trace=True)
     return True

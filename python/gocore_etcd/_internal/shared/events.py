@@ -149,10 +149,10 @@ class Events(Source[E]):
         return bool(self._taken)
 
     def ready(self, seconds: float | None = None) -> Call[None]:
-        """Return a call that ends when there may be an event to take, with a time limit if ``seconds`` is given."""
+        """Return a call that ends when there may be an event to take, with a timeout if ``seconds`` is given."""
         self._check()
         if seconds is not None and seconds <= 0:
-            why = "deadline exceeded: nothing came (retryable)"
+            why = "deadline exceeded: no event arrived (retryable)"
             raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
         stream, nanos = self._stream, None if seconds is None else int(seconds * NANOSECONDS)
         return Call(self._op, lambda: stream.ready(nanos), same)
@@ -173,7 +173,7 @@ class Events(Source[E]):
 
     def _check(self) -> None:
         if self._process is not dispatch.process():
-            why = "made before a fork: the parent's cannot be used in the child, make a new one"
+            why = "made before a fork: it cannot be used in the child, create a new one"
             raise WrongContextError(f"{self._op}: wrong context: {why}", op=self._op)
         if self._closed:
             raise ClosedError(f"{self._op}: closed: it was closed by its owner", op=self._op)

@@ -16,7 +16,7 @@ from gocore_etcd._errors import ClosedError, EtcdError, WrongContextError
 from gocore_etcd._internal.shared import dispatch, pool
 from gocore_etcd._internal.shared.call import result
 from gocore_etcd._internal.shared.events import BATCH, NOTHING, Source
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -41,18 +41,18 @@ class Once(Source[E]):
         self._answer: Answer | None = None
 
     def pop(self) -> E:
-        """Give the result, once, after the call has ended."""
+        """Return the result, once, after the call has ended."""
         answer, self._answer = self._answer, None
         if answer is None:
             raise self._end()
         return result(self._finish, answer)
 
     def fill(self, most: int = BATCH) -> bool:  # noqa: ARG002
-        """Say that there is nothing to take."""
+        """Return False: there is nothing to take."""
         return False
 
     def ready(self) -> Call[E]:
-        """Give the call itself, once."""
+        """Return the call itself, once."""
         call, self._call = self._call, None
         if call is None:
             raise self._end()
@@ -79,7 +79,7 @@ def is_async(function: Callable[..., object]) -> bool:
 
 
 def decision(answer: T) -> T:
-    """Return what a function of the application has decided.
+    """Return the result of a predicate of the application.
 
     Raises:
         TypeError: it is a coroutine, which would count as true whatever the function decides.
@@ -87,7 +87,7 @@ def decision(answer: T) -> T:
     """
     if isinstance(answer, Coroutine):
         answer.close()
-        raise TypeError("a function that decides something has returned a coroutine, which nobody awaits")
+        raise TypeError("a predicate has returned a coroutine, which is never awaited")
     return answer
 
 
@@ -95,13 +95,13 @@ class Runner(ABC):
     """Where handlers run."""
 
     def check(self, handler: Callable[..., object]) -> None:
-        """Raise TypeError if this is no handler that can run here."""
+        """Raise TypeError if this handler cannot run here."""
         if not callable(handler):
             raise TypeError(f"handler must be callable, not {type(handler).__name__}")
 
     @abstractmethod
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
-        """Start the call, and run the handler when its answer has come. Gives a function that cancels the call."""
+        """Start the call, and run the handler when its answer has come. Return a function that cancels the call."""
 
     def wait_for_next(self, _source: Source[Any]) -> bool:
         """Wait for the next event here for a while, if this thread may block. Return whether there may be one."""
@@ -141,7 +141,9 @@ class Subscription:
         """Start calling the handler."""
         try:
             self._wait()
-        except BaseException:  # a signal's, for example: then nothing refers to the subscription, to cancel it
+        except (
+            BaseException
+        ):  # from a signal handler, for example: then nothing refers to the subscription, to cancel it
             self.cancel()
             raise
         return self
@@ -153,7 +155,7 @@ class Subscription:
                 self._handler(event)
             except BaseException:  # noqa: BLE001
                 # SystemExit too: it ends neither the program nor the thread.
-                say(logging.ERROR, "a handler raised", trace=True)
+                emit(logging.ERROR, "a handler raised", trace=True)
 
     def _take_answer(self, answer: Answer) -> bool:
         """Take the answer to the call that waited for events; whether the handler is to run."""
@@ -162,7 +164,7 @@ class Subscription:
         return not self._cancelled
 
     def _next_event(self) -> Any:
-        """Give the next event. When there is none, wait for the next in the background, and give NOTHING."""
+        """Return the next event. When there is none, wait for the next in the background, and return NOTHING."""
         while not self._cancelled:
             try:
                 event = self._source.pop()
@@ -170,10 +172,10 @@ class Subscription:
                 # The source has ended, or belongs to the parent of this forked child.
                 break
             except EtcdError as error:
-                say(logging.WARNING, "the source reported an error: %s", error)
+                emit(logging.WARNING, "the source reported an error: %s", error)
                 continue
             except Exception:  # noqa: BLE001
-                say(logging.ERROR, "an event could not be passed to its handler", trace=True)
+                emit(logging.ERROR, "an event could not be passed to its handler", trace=True)
                 continue
             if event is not NOTHING:
                 return event
@@ -199,7 +201,7 @@ class _InThread(Runner):
     def check(self, handler: Callable[..., object]) -> None:
         super().check(handler)
         if is_async(handler):
-            raise TypeError("handler must be a plain function: one that is async is for gocore_etcd.aio")
+            raise TypeError("handler must be a plain function: an async one needs gocore_etcd.aio")
 
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
         pool.current().open()
@@ -223,7 +225,7 @@ class _Waiter(dispatch.Waiter):
         self._subscription = subscription
 
     def complete(self, answer: Answer) -> None:
-        """Have the handler run; on the dispatcher's thread."""
+        """Schedule the handler; on the dispatcher's thread."""
         if self._subscription._take_answer(answer):  # noqa: SLF001
             pool.current().submit(self._subscription.drain, is_urgent=self._subscription._source.is_urgent)  # noqa: SLF001
 

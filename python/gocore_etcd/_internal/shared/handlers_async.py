@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from gocore_etcd._internal.shared.call_async import post
 from gocore_etcd._internal.shared.events import NOTHING
 from gocore_etcd._internal.shared.handlers import Runner
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
@@ -61,6 +61,6 @@ async def _handle(subscription: Subscription, event: object) -> None:
         task = asyncio.current_task()
         if task is not None and task.cancelling():
             raise
-        say(logging.ERROR, "a handler was cancelled", trace=True)
+        emit(logging.ERROR, "a handler was cancelled", trace=True)
     except Exception:  # noqa: BLE001
-        say(logging.ERROR, "a handler raised", trace=True)
+        emit(logging.ERROR, "a handler raised", trace=True)

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
-from gocore_etcd._internal.shared.block_exit import Leaving
+from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._internal.shared.handlers import Once, Runner, Subscription
 from gocore_etcd._loss import LossReason, read_reason
-from gocore_etcd._time import Timeout, limit, request_limit
+from gocore_etcd._time import Timeout, limit, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,14 +45,14 @@ class ReleasableBase:
 
     def __repr__(self) -> str:
         kind = type(self)
-        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._shown()}>"
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._describe()}>"
 
-    def _shown(self) -> str:
+    def _describe(self) -> str:
         """Return the name and state that ``repr`` shows."""
         raise NotImplementedError
 
     def _runner(self) -> Runner:
-        """Give what runs its handlers."""
+        """Return the runner for its handlers."""
         raise NotImplementedError
 
     def _enter(self) -> None:
@@ -60,9 +60,9 @@ class ReleasableBase:
         self._check_entry()
         self._client._outage.forget()  # noqa: SLF001
 
-    def _leaving(self, error: BaseException | None) -> Leaving:
+    def _block_exit(self, error: BaseException | None) -> BlockExit:
         """Return what handles the end of a ``with`` block that this exception leaves."""
-        return Leaving(self._client._outage, error)  # noqa: SLF001
+        return BlockExit(self._client._outage, error)  # noqa: SLF001
 
     def _check_entry(self) -> None:
         """Raise if it is no longer held, before the body of a ``with`` runs."""
@@ -74,7 +74,7 @@ class ReleasableBase:
     def _release(self, timeout: Timeout) -> Call[None]:
         """Release it."""
         op, native = self._release_op, self._native
-        nanos = request_limit(op, timeout)
+        nanos = request_timeout_ns(op, timeout)
         return Call(op, lambda: native.release(nanos), nothing, cancels=False)
 
     def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
@@ -147,12 +147,12 @@ class OwnedBase(LosableBase):
         """Return a condition that etcd checks, for ``kv.txn(guard=...)``. It is true while this owner holds the key."""
         return self._native.guard()
 
-    def _shown(self) -> str:
+    def _describe(self) -> str:
         return f"{self.key!r} token={self.token} {self._states[0 if self._holds() else 1]}"
 
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
-        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_limit(op, timeout)
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         under = lease_id(op, lease)
         return Call(op, lambda: native.put(nanos, wanted, content, under), same)
 
@@ -162,7 +162,7 @@ class OwnedBase(LosableBase):
             raise LostError(f"{op}: lost: it is {self._states[1]} any more key={self.key}", op=op, key=self.key)
 
 
-def at_once(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
+def single_attempt(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
     """Return what converts the answer to a single attempt. It raises if another owner was in the way: ``taken_by``."""
 
     def finish(native: N | None) -> W:

@@ -32,7 +32,7 @@ class Releasable(ReleasableBase):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_inherited():
-            with self._leaving(error) as timeout:
+            with self._block_exit(error) as timeout:
                 await run_async(self._release_after(error, timeout))
 
 

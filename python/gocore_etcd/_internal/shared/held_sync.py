@@ -32,7 +32,7 @@ class Releasable(ReleasableBase):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_inherited():
-            with self._leaving(error) as timeout:
+            with self._block_exit(error) as timeout:
                 run_sync(self._release_after(error, timeout))
 
 
@@ -40,10 +40,10 @@ class Losable(LosableBase, Releasable):
     """What blocking locks, leaderships and leases share."""
 
     def wait_lost(self, *, timeout: Timeout = DEFAULT) -> bool:
-        """Wait until this is lost or released, and return True. Return False if it is still held at the limit.
+        """Wait until this is lost or released, and return True. Return False if it is still held at the timeout.
 
         Args:
-            timeout: seconds; no limit by default. 0 only checks.
+            timeout: seconds; no timeout by default. 0 only checks.
 
         """
         if timeout == 0:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 else:
 
     class _Module:
-        """Stands for a module of this package until one of its members is used."""
+        """A proxy for a module of this package until one of its members is used."""
 
         def __init__(self, name: str) -> None:
             self._name = name
@@ -68,7 +68,7 @@ else:
 def load() -> None:
     """Import everything that the package may need. Called before its first thread starts.
 
-    If a process forks while one of its threads imports a module, the child can never import it: it waits for ever.
+    If a process forks while one of its threads imports a module, the child can never import it: it waits forever.
     """
     for name in ("_config", "_config_source", "_discovery", "_election", "_registry", "_txn", "kv", "leases"):
         import_module(f"gocore_etcd.{name}")

@@ -1,4 +1,4 @@
-"""Starts the library's threads with the first client, and closes everything at the end of the program."""
+"""Starts the library's threads with the first client, and closes everything at program exit."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from gocore_etcd._internal.shared import log as _log
 if TYPE_CHECKING:
     from gocore_etcd._native import Answer, Operation
 
-EXIT_LIMIT = 1.0
-"""How long closing all clients may delay the end of the program, in seconds."""
+EXIT_TIMEOUT = 1.0
+"""How long closing all clients may delay program exit, in seconds."""
 
 
 class Closable(Protocol):
-    """A client, blocking or asyncio, as far as the end of the program needs it."""
+    """A client, blocking or asyncio, with the methods that program exit needs."""
 
     _closing: bool
     """Whether the application has started to close it."""
@@ -44,14 +44,14 @@ class _State:
 _state = _State()
 
 
-def _begin_anew() -> None:
-    # The parent's lock may stay locked for ever, because its threads do not exist here. Its clients must not be closed
+def _reset_after_fork() -> None:
+    # The parent's lock may stay locked forever, because its threads do not exist here. Its clients must not be closed
     # here.
     global _state  # noqa: PLW0603
     _state = _State()
 
 
-dispatch.after_fork(_begin_anew)
+dispatch.after_fork(_reset_after_fork)
 
 
 def start_threads(op: str) -> None:
@@ -68,7 +68,7 @@ def start_threads(op: str) -> None:
 
 
 def add_client(client: Closable) -> None:
-    """Register a client, to be closed at the end of the program unless the application closes it before."""
+    """Register a client, to be closed at program exit unless the application closes it before."""
     clients, number = _state.clients, id(client)
     clients[number] = weakref.ref(client, lambda _: clients.pop(number, None))
 
@@ -83,9 +83,9 @@ def open_clients() -> list[Closable]:
     return [client for reference in list(_state.clients.values()) if (client := reference()) is not None]
 
 
-def close_behind(client: Closable) -> None:
-    """Close a client that nobody refers to any more, in the background. The end of the program waits for it."""
-    # Once the program is ending, `end` closes everything, or the native handle does when it is dropped.
+def close_in_background(client: Closable) -> None:
+    """Close a client that is no longer referenced, in the background. Program exit waits for it."""
+    # Once the program is exiting, `end` closes everything, or the native handle does when it is dropped.
     if not dispatch.has_ended():
         _begin_close(_state, client)
 
@@ -101,7 +101,7 @@ def _begin_close(state: _State, client: Closable) -> None:
     process = dispatch.process()
     try:
         process.post(client._begin_close(), closed)  # noqa: SLF001
-    except BaseException:  # a signal's, for example: then the operation goes on without a waiter
+    except BaseException:  # from a signal handler, for example: then the operation continues without a waiter
         process.forget(closed.number)
         state.closing.discard(closed)
         raise
@@ -110,7 +110,7 @@ def _begin_close(state: _State, client: Closable) -> None:
 class _Closed(dispatch.Waiter):
     """Waits for one client to be closed."""
 
-    while_ending = True
+    during_exit = True
 
     def __init__(self, closing: set[_Closed]) -> None:
         self._closing = closing
@@ -118,25 +118,25 @@ class _Closed(dispatch.Waiter):
 
     def complete(self, _answer: Answer) -> None:
         self._closing.discard(self)
-        self._done.give()
+        self._done.set()
 
     def wait(self, until: float) -> None:
         self._done.wait(max(0.0, until - monotonic()))
 
 
 def end() -> None:
-    """Close all clients and end the threads, at the end of the program."""
+    """Close all clients and end the threads, at program exit."""
     # This runs after the application's non-daemon threads have ended. Until then they may use their clients.
     state, answers = _state, dispatch.process()
     if answers.ended:
         return
-    until = monotonic() + EXIT_LIMIT
+    until = monotonic() + EXIT_TIMEOUT
 
     def left() -> float:
         return max(0.1, until - monotonic())
 
     # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
-    # later and return to an interpreter that has ended.
+    # later and return to a finalized interpreter.
     with ExitStack() as ending:
         answers.ended = True
         if (log := state.log) is not None:
@@ -144,7 +144,7 @@ def end() -> None:
         if (thread := state.thread) is not None:
             ending.callback(lambda: thread.join(left()))
         ending.callback(answers.queue.close)
-        answers.queue.leave_behind()
+        answers.queue.abandon_waiters()
         unclosed = _close_all(state, until)
     for client, shown in unclosed:
         warn_unclosed(client, shown)

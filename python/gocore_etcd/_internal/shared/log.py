@@ -17,7 +17,7 @@ from gocore_etcd._native import Log
 NAME: Final = "gocore_etcd"
 
 
-def say(level: int, text: str, *args: object, name: str = NAME, trace: bool = False) -> None:
+def emit(level: int, text: str, *args: object, name: str = NAME, trace: bool = False) -> None:
     """Log a message. Errors of the application's filters and handlers are suppressed: they would end the caller."""
     with suppress(Exception):
         logger = logging.getLogger(name)
@@ -43,6 +43,6 @@ class Reader:
         while (taken := self._log.take()) is not None:
             lines, dropped = taken
             if dropped:
-                say(logging.WARNING, "%d records of the log were dropped: its handlers are too slow", dropped)
+                emit(logging.WARNING, "%d records of the log were dropped: its handlers are too slow", dropped)
             for level, target, text in lines:
-                say(level, "%s", text, name=".".join([NAME, *target.split("::")[1:]]))
+                emit(level, "%s", text, name=".".join([NAME, *target.split("::")[1:]]))

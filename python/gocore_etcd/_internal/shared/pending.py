@@ -27,12 +27,12 @@ T = TypeVar("T", bound=Entered)
 class Pending(Coroutine[Any, Any, T]):
     """A call that starts when it is awaited, as a task too, or entered with ``async with``. Either is possible once."""
 
-    __slots__ = ("_begun", "_coroutine", "_held", "_what")
+    __slots__ = ("_coroutine", "_held", "_started", "_what")
 
     def __init__(self, what: str, coroutine: Coroutine[Any, Any, T]) -> None:
         self._what = what
         self._coroutine = coroutine
-        self._begun = False
+        self._started = False
         self._held: T | None = None
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -40,17 +40,17 @@ class Pending(Coroutine[Any, Any, T]):
 
     def send(self, value: Any, /) -> Any:
         """Start or continue the call, as a task does."""
-        self._begun = True
+        self._started = True
         return self._coroutine.send(value)
 
     def throw(self, *error: Any) -> Any:
         """Raise an exception in the call, as a task does that is cancelled."""
-        self._begun = True
+        self._started = True
         return self._coroutine.throw(*error)
 
     def close(self) -> None:
         """End the call, as a task group does that takes no more tasks."""
-        self._begun = True
+        self._started = True
         self._coroutine.close()
 
     async def __aenter__(self) -> T:
@@ -77,12 +77,12 @@ class Pending(Coroutine[Any, Any, T]):
             raise AttributeError(f"{self._what} has no {name!r} yet: await it, or enter it with `async with`")
 
     def __del__(self) -> None:
-        if not self._begun:
+        if not self._started:
             self._coroutine.close()
             warnings.warn(f"{self._what} was never awaited or entered", RuntimeWarning, source=self, stacklevel=2)
 
     def _once(self) -> Coroutine[Any, Any, T]:
-        if self._begun:
+        if self._started:
             raise RuntimeError(f"{self._what} was awaited or entered already")
-        self._begun = True
+        self._started = True
         return self._coroutine

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.log import say
+from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._internal.shared.threads import Empty, RLock, SimpleQueue, sleep, start
 
 if TYPE_CHECKING:
@@ -78,9 +78,9 @@ class Pool:
                 self._grow()
             except RuntimeError as error:
                 if dispatch.has_ended():
-                    say(logging.DEBUG, "a handler was not run: the program is ending")
+                    emit(logging.DEBUG, "a handler was not run: the program is exiting")
                 else:
-                    say(logging.ERROR, "a handler must wait until another has ended: %s", error)
+                    emit(logging.ERROR, "a handler must wait until another has ended: %s", error)
 
     def wait_for_next(self, source: Source[Any]) -> bool:
         """Wait for the next event of a source for a while, on a thread of the pool. Return whether there may be one."""
@@ -158,9 +158,9 @@ def current() -> Pool:
     return _current
 
 
-def _begin_anew() -> None:
+def _reset_after_fork() -> None:
     global _current  # noqa: PLW0603
     _current = Pool()
 
 
-dispatch.after_fork(_begin_anew)
+dispatch.after_fork(_reset_after_fork)

@@ -51,23 +51,23 @@ def sleep(seconds: float) -> None:
 class Signal:
     """An event that any thread sets once, and one thread waits for."""
 
-    __slots__ = ("_given",)
+    __slots__ = ("_lock",)
 
     def __init__(self) -> None:
-        self._given = _original("allocate_lock")()
-        self._given.acquire()
+        self._lock = _original("allocate_lock")()
+        self._lock.acquire()
 
-    def give(self) -> None:
-        """Set the event, even before anybody waits for it. Never blocks."""
-        self._given.release()
+    def set(self) -> None:
+        """Set the event, even before a thread waits for it. Never blocks."""
+        self._lock.release()
 
     def wait(self, seconds: float = -1) -> bool:
         """Wait for the event, for at most ``seconds`` if given. Return whether it was set."""
         if not are_greenlets():
-            return bool(self._given.acquire(timeout=min(seconds, TIMEOUT_MAX)))
+            return bool(self._lock.acquire(timeout=min(seconds, TIMEOUT_MAX)))
         until = None if seconds < 0 else time.monotonic() + seconds
         pause = MIN_PAUSE
-        while not self._given.acquire(blocking=False):
+        while not self._lock.acquire(blocking=False):
             if until is not None and time.monotonic() >= until:
                 return False
             time.sleep(pause)

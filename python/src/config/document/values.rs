@@ -77,13 +77,13 @@ fn value(object: &Bound<'_, PyAny>, place: &Place<'_>, depth: usize) -> PyResult
     }
     if object.is_instance_of::<PyInt>() {
         let whole = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
-        return whole.map_err(|_| place.refused(py, "is too large: whole numbers have 64 bits"));
+        return whole.map_err(|_| place.refused(py, "is too large: integers have 64 bits"));
     }
     if let Ok(number) = object.cast::<PyFloat>() {
         return Ok(number.value().into());
     }
     if let Ok(text) = object.cast::<PyString>() {
-        return Ok(text.to_str().map_err(|_| place.refused(py, "is no text: it has surrogates"))?.into());
+        return Ok(text.to_str().map_err(|_| place.refused(py, "is not UTF-8: it has surrogates"))?.into());
     }
     // Copy the items first, so that another thread cannot change the list during the conversion.
     if object.is_instance_of::<PyList>() || object.is_instance_of::<PyTuple>() {
@@ -105,7 +105,7 @@ fn map(entries: &Bound<'_, PyList>, place: &Place<'_>, depth: usize) -> PyResult
             let (whose, kind) = (place.path(), key.get_type().name()?);
             return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
         };
-        let key = key.to_str().map_err(|_| place.refused(entry.py(), "has a key that is no text"))?;
+        let key = key.to_str().map_err(|_| place.refused(entry.py(), "has a key that is not UTF-8"))?;
         map.insert(key.to_owned(), value(&entry, &Place::Key(place, key), depth)?);
     }
     Ok(Value::Map(map))
@@ -146,7 +146,7 @@ pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
     }
 }
 
-/// Converts a value to a plain object, or to one that also tells how it was written.
+/// Converts a value to a plain object, or to one that also records how it was written.
 fn written(py: Python<'_>, value: &Written) -> PyResult<Py<PyAny>> {
     static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();

@@ -76,18 +76,18 @@ impl ConfigCandidate {
     }
 }
 
-/// Starts reading all sources; the answer is a `ConfigCandidate`. With `watches`, a watch begins afterwards, also after a
-/// retryable error. With `waits`, there is none: it tries again.
+/// Starts reading all sources; the result is a `ConfigCandidate`. With `watches`, a watch starts afterwards, also after
+/// a retryable error. With `waits`, there is none: it tries again.
 #[pyfunction]
 pub(crate) fn config_read(
     py: Python<'_>,
     manager: &ConfigManager,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     watches: bool,
     waits: bool,
 ) -> PyResult<Operation> {
     let op = "config.read";
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     enter(py, op, || {
         let shared = manager.0.get(op)?.clone();
         let engine = shared.engine.clone();
@@ -99,20 +99,20 @@ pub(crate) fn config_read(
     })
 }
 
-/// Starts computing the configuration that would be in force if `document` were stored; the answer is a
-/// `ConfigCandidate`. `document` was made from `given`. If `is_strict`, it is a conflict if somebody else has stored the
-/// same new value.
+/// Starts computing the configuration that would be in force if `document` were stored; the result is a
+/// `ConfigCandidate`. `document` was made from `given`. If `is_strict`, it is a conflict if another client has stored
+/// the same new value.
 #[pyfunction]
 pub(crate) fn config_write(
     py: Python<'_>,
     manager: &ConfigManager,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     document: &Document,
     given: &ConfigGiven,
     is_strict: bool,
 ) -> PyResult<Operation> {
     let op = "config.write";
-    let call = Call::read(op, limit);
+    let call = Call::read(op, timeout_ns);
     let (document, given) = (document.0.clone(), given.0.clone());
     enter(py, op, || {
         let shared = manager.0.get(op)?.clone();
@@ -125,18 +125,18 @@ pub(crate) fn config_write(
     })
 }
 
-/// Starts putting a candidate in force; the answer is None. A candidate from `config_write` is stored first. `document`
+/// Starts putting a candidate in force; the result is None. A candidate from `config_write` is stored first. `document`
 /// is `value` converted back to a document.
 #[pyfunction]
 pub(crate) fn config_accept(
     py: Python<'_>,
     candidate: &ConfigCandidate,
-    limit: Option<i64>,
+    timeout_ns: Option<i64>,
     document: &Document,
     value: Py<PyAny>,
 ) -> PyResult<Operation> {
     let op = "config.write";
-    let call = Call::write(op, limit);
+    let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
     enter(py, op, || {
         let offer = candidate.0.get(op)?;
