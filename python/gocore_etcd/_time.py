@@ -33,8 +33,7 @@ Seconds: TypeAlias = float | timedelta
 """A duration: seconds, or a timedelta."""
 
 Timeout: TypeAlias = float | timedelta | Default | None
-        why = "is too long" if argument == "ttl" else f"{value!r} is too long; None means no timeout"
-        raise invalid(op, argument, why)
+"""How long a call may take: seconds or a timedelta. None means forever, 0 a single attempt, DEFAULT the call's own."""
 
 
 def nanoseconds(op: str, argument: str, value: Seconds) -> int:
@@ -49,7 +48,7 @@ def nanoseconds(op: str, argument: str, value: Seconds) -> int:
         raise invalid(op, argument, f"{value!r} is not a valid duration")
     if math.isinf(seconds) or seconds > MAX_NANOSECONDS // NANOSECONDS:
         raise invalid(
-            op, argument, f"{value!r} is too long; None is unlimited" if argument != "ttl" else "is too long"
+            op, argument, f"{value!r} is too long; None waits forever" if argument != "ttl" else "is too long"
         )
     # Rounded up, so that no positive duration becomes 0.
     return math.ceil(seconds * NANOSECONDS)

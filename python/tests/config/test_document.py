@@ -128,7 +128,7 @@ def test_a_pydantic_model_is_saved_in_a_form_that_it_can_read(client):
     [
         ({"server": {"port": 2**64}}, r"server\.port: .*64 bits"),
         ({"server": [{"port": -(2**63) - 1}]}, r"server\[0\]\.port: .*64 bits"),
-        ({"name": "\ud800"}, "name: .*text"),
+        ({"name": "\ud800"}, "name: is not UTF-8"),
     ],
 )
 def test_a_value_that_cannot_be_stored_is_refused_with_its_path(source, value, path):
