@@ -190,7 +190,7 @@ def test_it_reports_why_an_etcd_does_not_start(tmp_path, monkeypatch):
     broken.chmod(0o755)
     for program, why in {
         "/none/etcd": "/none/etcd is not an executable",
-        str(broken): "ended: the disk is full",
+        str(broken): "exited: the disk is full",
     }.items():
         monkeypatch.setenv("ETCD_BIN", program)
         with pytest.raises(RuntimeError, match=why):

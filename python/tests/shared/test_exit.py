@@ -46,17 +46,17 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
         """
         import logging, threading, time
         import gocore_etcd
-        from gocore_etcd._internal.shared import dispatch as _dispatch
+        from gocore_etcd._internal.shared import dispatch
         logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         held = client.lock("k", ttl=30)
-        going_over, post = threading.Event(), _dispatch.State.post
+        going_over, post = threading.Event(), dispatch.State.post
         def wait_for_the_end(process, operation, waiter):
             going_over.set()
-            while not _dispatch.has_ended():
+            while not dispatch.has_ended():
                 time.sleep(0.001)
             post(process, operation, waiter)
-        _dispatch.State.post = wait_for_the_end
+        dispatch.State.post = wait_for_the_end
         threading.Thread(target=client.lock, args=["k"], daemon=True).start()
         going_over.wait()
         """,
@@ -69,7 +69,8 @@ def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other,
     code, _, err = script.run(
         """
         import gocore_etcd
-        gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
+        from gocore_etcd._internal.shared import lifetime
+        lifetime.EXIT_TIMEOUT = 30
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         lock = client.lock("k", ttl=60)
         client.register(gocore_etcd.Descriptor("billing", "1", "here"), ttl=60)
@@ -114,8 +115,8 @@ def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, sc
     head = f"""
         import atexit, os, threading, time
         from gocore_etcd import Client
-        from gocore_etcd._internal.shared import lifetime as _lifetime
-        PROXY, _lifetime.EXIT_TIMEOUT = {proxy.endpoint!r}, 30
+        from gocore_etcd._internal.shared import lifetime
+        PROXY, lifetime.EXIT_TIMEOUT = {proxy.endpoint!r}, 30
         def hold():
             print("held", flush=True)
             sys.stdin.readline()
@@ -141,9 +142,9 @@ import atexit
 # Registered before the package's own, so it runs after it.
 atexit.register(lambda: print("alive", [thread.name for thread in threads if thread.is_alive()]))
 from gocore_etcd import Client
-from gocore_etcd._internal.shared import dispatch as _dispatch, lifetime as _lifetime
+from gocore_etcd._internal.shared import dispatch, lifetime
 client = Client(ENDPOINT, prefix=PREFIX)
-threads = _lifetime._state.thread, _lifetime._state.log._thread
+threads = lifetime._state.thread, lifetime._state.log._thread
 """
 
 INTERRUPTED = """
@@ -155,7 +156,7 @@ class Interrupted:
     def abandon_waiters(self):
         self._queue.abandon_waiters()
         raise KeyboardInterrupt
-_dispatch._state.queue = Interrupted(_dispatch._state.queue)
+dispatch._state.queue = Interrupted(dispatch._state.queue)
 """
 
 
@@ -171,7 +172,7 @@ def test_a_second_ctrl_c_or_a_warning_at_exit_leaves_no_thread_behind(script, so
 def test_ctrl_c_at_exit_leaves_no_thread_behind(script, proxied):
     _, proxy = proxied
     source = f"""
-_lifetime.EXIT_TIMEOUT = 30
+lifetime.EXIT_TIMEOUT = 30
 held_up = Client({proxy.endpoint!r}, prefix=PREFIX)
 lock = held_up.lock("k", ttl=60)
 print("held", flush=True)

@@ -50,7 +50,8 @@ while not isinstance(next(watch), gocore_etcd.Changes):
 join(writer)
 
 # The end of the program releases this.
-gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
+from gocore_etcd._internal.shared import lifetime
+lifetime.EXIT_TIMEOUT = 30
 kept = client.lock("kept", ttl=60)
 print("done")
 """

@@ -121,11 +121,11 @@ def test_a_forked_child_cannot_take_an_answer_of_the_parent(script):
         """
         import gc, os, time, warnings
         from gocore_etcd import Client, WrongContextError, _native
-        from gocore_etcd._internal.shared import dispatch as _dispatch
+        from gocore_etcd._internal.shared import dispatch
         warnings.simplefilter("ignore")
         client = Client(ENDPOINT, prefix=PREFIX)
         operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
-        answer = _dispatch.begin("test").queue.wait(operation, 10 * 10**9)
+        answer = dispatch.begin("test").queue.wait(operation, 10 * 10**9)
         pid = os.fork()
         if pid == 0:
             try:
@@ -147,7 +147,8 @@ _kept = []
 
 
 def _take_and_keep(endpoint, prefix):
-    gocore_etcd._internal.shared.lifetime.EXIT_TIMEOUT = 30
+    from gocore_etcd._internal.shared import lifetime
+    lifetime.EXIT_TIMEOUT = 30
     client = Client(endpoint, prefix=prefix)
     _kept.extend([client, client.lock("kept", ttl=60)])
     threading.Thread(target=_late, args=[client]).start()
@@ -255,8 +256,8 @@ import os
 from billiard import Process
 from billiard.pool import Pool
 from gocore_etcd import Client, Descriptor, Range
-from gocore_etcd._internal.shared import lifetime as _lifetime
-_lifetime.EXIT_TIMEOUT = 30
+from gocore_etcd._internal.shared import lifetime
+lifetime.EXIT_TIMEOUT = 30
 
 def work(number):
     global client, lock
