@@ -65,6 +65,6 @@ fn stubs() -> Result<()> {
     let allowed = workspace().join("python/stubtest.txt").display().to_string();
     installed(&["mypy.stubtest", "--concise", "--allowlist", &allowed], Path::new("gocore_etcd"))?;
     let config = format!("--config-file={}", settings.display());
-    let missing_await = workspace().join("python/tests/missing_await.py").display().to_string();
+    let missing_await = workspace().join("python/tests/package/missing_await.py").display().to_string();
     installed(&["mypy", "--strict", &config, &missing_await], &examples)
 }
