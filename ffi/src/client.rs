@@ -3,22 +3,26 @@
 //! The connection to etcd, with its background tasks. A program has one, or one for each cluster or prefix that it
 //! uses.
 
+pub mod closing;
+pub mod config;
+pub mod dispatch;
+
 use std::ffi::{CString, c_char};
-use std::ops::Deref;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
+use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, Runtime};
-use gocore_etcd_core::{Client, Result};
 
-use crate::args::{Handle, array, handle, limit, text};
-use crate::background::Background;
-use crate::callback::dispatch::Queue;
-use crate::callback::{self, CallbackExecutor};
-use crate::config::{self, Settings, gocore_etcd_client_config};
-use crate::entry_point::{OK, enter, getter, wait};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::{self, Out};
+use crate::client::config::{Settings, gocore_etcd_client_config};
+use crate::common::args::{Handle, array, getter, handle, limit, text};
+use crate::common::background::Background;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, wait};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::CallbackExecutor;
+use crate::common::executor::dispatch::Queue;
+use crate::common::out::{self, Out};
 
 /// How long closing waits for callbacks if the caller sets no limit.
 pub(crate) const CALLBACK_LIMIT: Duration = Duration::from_secs(10);
@@ -30,76 +34,6 @@ pub(crate) const CALLBACK_LIMIT: Duration = Duration::from_secs(10);
 pub struct gocore_etcd_client {
     shared: ForkGuarded<Arc<ClientShared>>,
     prefix: CString,
-}
-
-/// Shared by the handle, the calls on it, and everything that was made with the client.
-pub(crate) struct ClientShared {
-    pub(crate) client: Client,
-    pub(crate) background: Arc<Background>,
-    /// The configured time limit for closing. Zero is the default of each call.
-    close_timeout: Duration,
-    /// The deadline for closing, once it has begun.
-    close_by: Mutex<Option<Until>>,
-}
-
-/// A point in time. None is never.
-pub(crate) type Until = Option<Instant>;
-
-pub(crate) fn left(until: Until) -> Limit {
-    until.map_or(Limit::Never, |at| Limit::After(at.saturating_duration_since(Instant::now())))
-}
-
-impl ClientShared {
-    /// Sets the deadline for closing, which begins now: after `limit`, or after the client's own limit, or after
-    /// `default`.
-    pub(crate) fn closes_by(&self, limit: Limit, default: Duration) -> Until {
-        let limit = match limit {
-            Limit::Default if self.close_timeout.is_zero() => default,
-            Limit::Default => self.close_timeout,
-            Limit::After(limit) => limit,
-            Limit::Never => Duration::MAX,
-        };
-        let until = Instant::now().checked_add(limit);
-        *self.close_by.lock().unwrap_or_else(PoisonError::into_inner) = Some(until);
-        until
-    }
-
-    /// The deadline that was set when closing began, if it has.
-    pub(crate) fn was_to_close_by(&self) -> Option<Until> {
-        *self.close_by.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Closes, and waits for the remaining callbacks where that is possible.
-    pub(crate) fn close(&self, op: &'static str, until: Until) -> Result<()> {
-        self.closing.cancel();
-        let closing = self.client.clone();
-        let limit = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
-        let closed = self.wait(op, Limit::Never, async move { closing.close_within(limit).await });
-        // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
-        // thread.
-        let returned = match matches!(self.executor, CallbackExecutor::Threads) && !callback::is_inside() {
-            true => self.wait_for_callbacks(op, left(until)),
-            false => Ok(()),
-        };
-        if !callback::is_inside() {
-            self.end_threads(left(until));
-        }
-        closed.and(returned)
-    }
-}
-
-/// For `client.wait`, `client.closing` and the like.
-impl Deref for ClientShared {
-    type Target = Background;
-    fn deref(&self) -> &Background {
-        &self.background
-    }
-}
-
-impl AsRef<Background> for ClientShared {
-    fn as_ref(&self) -> &Background {
-        &self.background
-    }
 }
 
 impl Handle for gocore_etcd_client {
@@ -146,8 +80,7 @@ pub extern "C" fn gocore_etcd_client_connect(
         let runtime = Runtime::shared(op)?;
         let client = wait(&runtime, op, Limit::Never, CancelToken::new(), runtime.clone().connect(config))?;
         let prefix = CString::new(client.prefix()).unwrap_or_default();
-        let background = Arc::new(Background::new(runtime, executor));
-        let shared = ClientShared { client, background, close_timeout, close_by: Mutex::default() };
+        let shared = ClientShared::new(client, Background::new(runtime, executor), close_timeout);
         out.give(gocore_etcd_client { shared: ForkGuarded::new(Arc::new(shared)), prefix });
         Ok(OK)
     })

@@ -3,21 +3,24 @@
 //! The members of the cluster and their status, the current revision, and compaction. Each call is retried until its
 //! timeout.
 
+pub mod members;
+pub mod raw_call;
+
 use std::ffi::c_void;
 
 use gocore_etcd_core::bridge::{Limit, invalid, renamed};
 use gocore_etcd_core::{Cluster, Result};
 
-use crate::args::{handle, limit};
-use crate::callback::completion::begin;
-use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry_point::{OK, enter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::kv::Request;
-use crate::kv_callbacks::ready;
-use crate::member_listing::gocore_etcd_member_listing;
-use crate::out::{Out, Plain};
-use crate::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+use crate::client::gocore_etcd_client;
+use crate::cluster::members::gocore_etcd_member_listing;
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::begin;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{Out, Plain};
+use crate::common::request::{Request, ready};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status than
 /// GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.

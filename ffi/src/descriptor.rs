@@ -12,10 +12,10 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{Descriptor, Result};
 
-use crate::args::{Input, array, input, text};
-use crate::entry_point::{OK, enter, getter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::{self, Out, Plain, Text};
+use crate::common::args::{Input, array, getter, input, text};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out, Plain, Text};
 
 /// One entry of an instance's metadata.
 #[derive(Clone, Copy)]

@@ -8,22 +8,27 @@
 //! Names of services may contain slashes: "shop" and "shop/cart" are two services, and neither lists the instances of
 //! the other.
 
+pub mod event;
+pub mod listing;
+pub mod pick;
+pub mod service_view;
+
 use std::ffi::{c_char, c_void};
 
 use futures_util::stream;
 use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
 
-use crate::args::{handle, limit, text};
-use crate::callback::completion::{Ready, begin};
-use crate::callback::stream::{listen, subscribe};
 use crate::client::gocore_etcd_client;
-use crate::entry_point::{OK, enter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::Out;
-use crate::service_event::gocore_etcd_service_event;
-use crate::service_listing::{gocore_etcd_instance_listing, gocore_etcd_service_listing};
-use crate::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::common::args::{handle, limit, text};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::Out;
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::discovery::event::gocore_etcd_service_event;
+use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_service_listing};
 
 /// Returns the current instances of the service `name`. `*instances` is the listing. It is empty if the service has no
 /// instances, which is GOCORE_ETCD_STATUS_OK too.

@@ -17,23 +17,28 @@
 //! Costs: campaigning and resigning are 2 requests and 2 proposals in total if another lock or leadership of the same
 //! TTL was held within the last TTL. A candidate sends nothing while it waits. A resignation wakes one candidate.
 
+pub mod callbacks;
+pub mod candidacy;
+pub mod leader;
+pub mod leadership;
+pub mod run;
+
 use std::ffi::c_char;
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{Limit, checked_campaign, or_key};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
-use crate::args::{Input, cancel_token, handle, input, limit, milliseconds, text};
-use crate::cancel::gocore_etcd_cancel_token;
-use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry_point::{OK, enter, wait};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::kv::Request;
-use crate::leader::gocore_etcd_leader;
-use crate::leadership::gocore_etcd_leadership;
-use crate::lock::read_once;
-use crate::losable;
-use crate::out::Out;
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Input, handle, input, limit, milliseconds, text};
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, wait};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::owned::{self, gocore_etcd_leadership, read_once};
+use crate::common::out::Out;
+use crate::common::request::Request;
+use crate::election::leader::gocore_etcd_leader;
 
 /// Options of a candidate.
 #[derive(Clone, Copy)]
@@ -83,7 +88,7 @@ impl Candidate {
     /// Checks the name and the identity, and prepares the requests.
     pub(crate) fn campaign(&self, op: &'static str, client: &ClientShared) -> Result<Request<Leadership>> {
         let waiting = checked_campaign(&client.client, &self.key, &self.identity, self.ttl)?;
-        Ok(losable::acquisition(op, self.once, waiting, self.try_campaign(client)))
+        Ok(owned::acquisition(op, self.once, waiting, self.try_campaign(client)))
     }
 
     fn try_campaign(

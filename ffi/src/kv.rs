@@ -5,20 +5,34 @@
 //! either branch, even if its conditions do not hold. A write that may have been applied is not sent again:
 //! gocore_etcd_error_maybe_applied is true for its error, and reading the key shows whether it was applied.
 
+pub mod callbacks;
+pub mod entry;
+pub mod pages;
+pub mod presence;
+pub mod previous;
+pub mod publication;
+pub mod publish;
+pub mod range;
+pub mod txn;
+pub mod view;
+
 use std::ffi::c_void;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{Limit, check_key, check_lease, checked_range, renamed};
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
-use crate::args::{Input, bytes, flag, handle, input, limit, must_be_zero};
-use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
-use crate::entry_point::{OK, enter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::{Out, Plain};
-use crate::range::{self, Use, gocore_etcd_range_options};
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Input, bytes, flag, handle, input, limit, must_be_zero};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::HeldShared;
+use crate::common::held::owned::Owned;
+use crate::common::out::{Out, Plain};
+use crate::common::request::Request;
+use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
+use crate::kv::range::{self, Use, gocore_etcd_range_options};
 
 /// How to read one key.
 #[derive(Clone, Copy)]
@@ -77,18 +91,20 @@ impl Put {
         Ok(Self { key, value: bytes(op, "value", value, value_len)?.to_vec(), lease, limit: limit(op, timeout_ms)? })
     }
 
-    /// The options for a guarded put. The core ends the request itself and then knows whether it may have been applied.
-    pub(crate) fn options(&self) -> PutOptions {
-        PutOptions { lease: self.lease, timeout: self.limit.for_request() }
+    /// Writes a key if the lock or leadership is still held when etcd applies the write.
+    pub(crate) fn guarded<T: Owned>(
+        self,
+        op: &'static str,
+        shared: &Arc<HeldShared<T>>,
+        revision: &Plain<i64>,
+    ) -> Result<gocore_etcd_status> {
+        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.limit.for_request() });
+        let write = async move { writer.held.put(self.key, self.value, options).await };
+        // No limit here: the core ends the request itself and then knows whether it may have been applied.
+        revision.put(shared.client.wait(op, Limit::Never, write)?);
+        Ok(OK)
     }
 }
-
-/// A request whose arguments are checked, ready to be sent. It ends itself at its time limit and then knows whether it
-/// may have been applied. Boxed at once, because every move of a large future copies it.
-pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
-
-/// For calls whose result the callback receives unchanged.
-pub(crate) type AsGiven<T> = fn(T, Arc<ClientShared>) -> T;
 
 /// Access to keys whose requests have this limit.
 pub(crate) fn timed(client: &ClientShared, limit: Limit) -> Kv {

@@ -3,33 +3,38 @@
 //! Leases for the program's own keys. Keys that are put under a lease (`lease` in gocore_etcd_put_options) are deleted
 //! when the lease ends: when it is released, or when its process has died or lost its network connection.
 
+pub mod by_id;
+pub mod callbacks;
+pub mod listing;
+
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{ForkGuarded, invalid, renamed};
 use gocore_etcd_core::{Lease, Result};
 
-use crate::args::{Handle, handle, limit, milliseconds};
-use crate::cancel::gocore_etcd_cancel_token;
-use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry_point::{OK, enter, getter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::kv::Request;
-use crate::losable;
-use crate::out::{self, Out};
-use crate::releasable::{self, ReleasableShared};
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Handle, getter, handle, limit, milliseconds};
+use crate::common::cancel::gocore_etcd_cancel_token;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::loss;
+use crate::common::held::{self, HeldShared};
+use crate::common::out::{self, Out};
+use crate::common::request::Request;
 
 /// A lease that is kept alive. It ends when it is released, freed or lost, or when its client is closed.
 ///
 /// Ownership: freed with gocore_etcd_lease_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_lease {
-    shared: ForkGuarded<Arc<ReleasableShared<Lease>>>,
+    shared: ForkGuarded<Arc<HeldShared<Lease>>>,
     /// A copy, so that it can be read in a forked child too.
     id: i64,
 }
 
 impl Handle for gocore_etcd_lease {
-    type Shared = ReleasableShared<Lease>;
-    fn shared(&self) -> &ForkGuarded<Arc<ReleasableShared<Lease>>> {
+    type Shared = HeldShared<Lease>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Lease>>> {
         &self.shared
     }
 }
@@ -37,7 +42,7 @@ impl Handle for gocore_etcd_lease {
 impl gocore_etcd_lease {
     pub(crate) fn new(lease: Lease, client: Arc<ClientShared>) -> Self {
         let id = lease.id();
-        Self { shared: ForkGuarded::new(Arc::new(ReleasableShared { held: Arc::new(lease), client })), id }
+        Self { shared: ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(lease), client })), id }
     }
 }
 
@@ -105,7 +110,7 @@ pub extern "C" fn gocore_etcd_lease_is_alive(lease: *const gocore_etcd_lease) ->
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_loss_reason(lease: *const gocore_etcd_lease) -> i32 {
-    getter(lease, 0, |lease| losable::loss_reason("lease.loss_reason", &lease.shared))
+    getter(lease, 0, |lease| loss::loss_reason("lease.loss_reason", &lease.shared))
 }
 
 /// Waits until the lease is no longer alive, because it was lost or released.
@@ -124,7 +129,7 @@ pub extern "C" fn gocore_etcd_lease_wait_lost(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lease.wait_lost";
-    enter(op, err, || losable::wait_lost(op, handle(op, "lease", lease)?, timeout_ms, cancel))
+    enter(op, err, || loss::wait_lost(op, handle(op, "lease", lease)?, timeout_ms, cancel))
 }
 
 /// Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first. The handle must
@@ -145,7 +150,7 @@ pub extern "C" fn gocore_etcd_lease_release(
     enter(op, err, || {
         let lease = handle(op, "lease", lease)?;
         let released = lease.held.clone();
-        releasable::change(op, &lease.client, "", timeout_ms, async move { released.release().await })
+        held::change(op, &lease.client, "", timeout_ms, async move { released.release().await })
     })
 }
 

@@ -14,22 +14,28 @@
 //! Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
 //! ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
 
+pub mod callbacks;
+pub mod contenders;
+pub mod job;
+
 use std::ffi::{c_char, c_void};
-use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, checked_lock, invalid, or_key};
+use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
-use crate::args::{Handle, Input, cancel_token, flag, handle, input, limit, milliseconds, must_be_zero, text};
-use crate::cancel::gocore_etcd_cancel_token;
-use crate::client::{ClientShared, gocore_etcd_client};
-use crate::entry_point::{OK, enter, getter, wait};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::kv::{Put, Request, gocore_etcd_put_options};
-use crate::losable::{self, OwnedHandle};
-use crate::out::{self, Out, Plain};
-use crate::releasable::{self, ReleasableShared};
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, text};
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, wait};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::loss;
+use crate::common::held::owned::{self, gocore_etcd_lock, read_once};
+use crate::common::held::{self};
+use crate::common::out::{self, Out, Plain};
+use crate::common::request::Request;
+use crate::kv::{Put, gocore_etcd_put_options};
 
 /// Options for acquiring a lock.
 #[derive(Clone, Copy)]
@@ -59,30 +65,6 @@ unsafe impl Input for gocore_etcd_lock_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, ttl_ms) + size_of::<i64>();
 }
 
-/// A held lock. It lives until it is unlocked, freed or lost; the time limit of the call that acquired it does not
-/// matter.
-///
-/// Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
-pub struct gocore_etcd_lock(OwnedHandle<Lock>);
-
-impl Handle for gocore_etcd_lock {
-    type Shared = ReleasableShared<Lock>;
-    fn shared(&self) -> &ForkGuarded<Arc<ReleasableShared<Lock>>> {
-        &self.0.shared
-    }
-}
-
-impl gocore_etcd_lock {
-    pub(crate) fn new(lock: Lock, client: Arc<ClientShared>) -> Self {
-        Self::sharing(Arc::new(lock), client)
-    }
-
-    /// A handle of a lock that a run holds too.
-    pub(crate) fn sharing(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
-        Self(OwnedHandle::new(lock, client))
-    }
-}
-
 /// The arguments of an acquisition.
 pub(crate) struct LockRequest {
     pub(crate) key: String,
@@ -110,7 +92,7 @@ impl LockRequest {
     /// Checks the name and prepares the requests.
     pub(crate) fn acquire(&self, op: &'static str, client: &ClientShared) -> Result<Request<Lock>> {
         let waiting = checked_lock(&client.client, &self.key, self.ttl, self.sharing)?;
-        Ok(losable::acquisition(op, self.once, waiting, self.try_acquire(client)))
+        Ok(owned::acquisition(op, self.once, waiting, self.try_acquire(client)))
     }
 
     fn try_acquire(
@@ -120,12 +102,6 @@ impl LockRequest {
         let (caller, key, ttl, sharing) = (client.client.clone(), self.key.clone(), self.ttl, self.sharing);
         async move { caller.try_lock_with(&key, ttl, sharing).await }
     }
-}
-
-/// Reads the fields after the TTL, which the options of locks and elections share.
-pub(crate) fn read_once(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
-    must_be_zero(op, "options.reserved", reserved)?;
-    flag(op, "options.once", once)
 }
 
 /// Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
@@ -235,7 +211,7 @@ pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_loss_reason(lock: *const gocore_etcd_lock) -> i32 {
-    getter(lock, 0, |lock| losable::loss_reason("lock.loss_reason", &lock.0.shared))
+    getter(lock, 0, |lock| loss::loss_reason("lock.loss_reason", &lock.0.shared))
 }
 
 /// Waits until the lock is no longer held, because it was lost or released.
@@ -254,7 +230,7 @@ pub extern "C" fn gocore_etcd_lock_wait_lost(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.wait_lost";
-    enter(op, err, || losable::wait_lost(op, handle(op, "lock", lock)?, timeout_ms, cancel))
+    enter(op, err, || loss::wait_lost(op, handle(op, "lock", lock)?, timeout_ms, cancel))
 }
 
 /// Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the result of
@@ -275,7 +251,7 @@ pub extern "C" fn gocore_etcd_lock_unlock(
     enter(op, err, || {
         let lock = handle(op, "lock", lock)?;
         let released = lock.held.clone();
-        releasable::change(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
+        held::change(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
     })
 }
 
@@ -304,7 +280,7 @@ pub extern "C" fn gocore_etcd_lock_put(
         let out = Plain::new(revision);
         let lock = handle(op, "lock", lock)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
-        losable::put(op, &lock, put, &out)
+        put.guarded(op, &lock, &out)
     })
 }
 

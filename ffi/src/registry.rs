@@ -7,6 +7,8 @@
 //!
 //! Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
 
+pub mod registration;
+
 use std::ffi::{CStr, c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,18 +16,19 @@ use std::time::Duration;
 use gocore_etcd_core::bridge::{CancelToken, CheckRequest, Limit, checked_register, health_check};
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
-use crate::args::{Input, flag, handle, input, limit, milliseconds, must_be_zero};
-use crate::callback::completion::{Ready, begin};
-use crate::callback::events::Events;
-use crate::callback::stream::subscribe;
-use crate::callback::user_data::UserData;
-use crate::client::{ClientShared, gocore_etcd_client};
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Input, flag, handle, input, limit, milliseconds, must_be_zero};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::subscribe;
+use crate::common::callback::user_data::UserData;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::Events;
+use crate::common::out::Out;
+use crate::common::subscription::gocore_etcd_user_free;
 use crate::descriptor::{self, gocore_etcd_descriptor};
-use crate::entry_point::{OK, enter};
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::out::Out;
-use crate::registration::{CheckCallbacks, gocore_etcd_registration};
-use crate::subscription::gocore_etcd_user_free;
+use crate::registry::registration::{CheckCallbacks, gocore_etcd_registration};
 
 /// The size of the buffer for the reason of a failed check.
 const MAX_WHY: usize = 512;

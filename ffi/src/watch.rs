@@ -5,18 +5,20 @@
 //! can no longer be read: after a compaction, after a restore of the cluster, or when a slow callback has more unread
 //! changes than are kept. Then a new snapshot follows, so no change is missed silently.
 
+pub mod update;
+
 use std::ffi::c_void;
 
 use futures_util::{Stream, stream};
 use gocore_etcd_core::{ErrorKind, KvWatch, Result};
 
-use crate::args::handle;
-use crate::callback::stream::{listen, subscribe};
 use crate::client::gocore_etcd_client;
-use crate::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::range::{self, Use, gocore_etcd_range_options};
-use crate::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
-use crate::watch_update::gocore_etcd_kv_update;
+use crate::common::args::handle;
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::watch::update::gocore_etcd_kv_update;
 
 /// Receives the updates of a watch, in order. `update` is borrowed for the call; gocore_etcd_kv_update_clone keeps it.
 pub type gocore_etcd_kv_watch_callback =

@@ -1,0 +1,124 @@
+//! Closing in an event loop
+//!
+//! gocore_etcd_client_close for programs that cannot wait for it, and the last call for a client whose callbacks the
+//! program dispatches.
+
+use std::ffi::c_void;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{CancelToken, Limit, Operation};
+
+use crate::client::{CALLBACK_LIMIT, gocore_etcd_client};
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::client_shared::{ClientShared, Until, left};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::dispatch::Queue;
+use crate::common::executor::{self, CallbackExecutor};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+
+/// As gocore_etcd_client_close, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns. It runs after every other callback of this client and its `user_free`, unless the time limit ends first.
+///
+/// The other parameters are those of gocore_etcd_client_close. As soon as this call begins, every other call fails with
+/// CLOSED.
+///
+/// Ownership: borrows `client`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_client_close_async(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("client.close_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let until = client.closes_by(limit(op, timeout_ms)?, CALLBACK_LIMIT);
+        client.closing.cancel();
+        let (closing, others) = (client.client.clone(), client.others_ended());
+        let work = client.unless_over(op, async move {
+            let closed = closing.close().await;
+            others.await;
+            closed
+        });
+        let limits = (left(until), CancelToken::new());
+        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: |(), _| () })
+    })
+}
+
+/// The time limit of gocore_etcd_client_finish if neither the call nor the configuration has one.
+const FINISH_LIMIT: Duration = Duration::from_secs(5);
+
+/// The last call on a client, before gocore_etcd_client_free. It closes the client if that has not been done. If the
+/// client was connected with GOCORE_ETCD_CALLBACKS_DISPATCH, it also runs all remaining callbacks and their `user_free`
+/// on this thread. None of them runs after this has returned, and no new ones can begin: such calls fail with CLOSED.
+///
+/// `timeout_ms`: 0 is what is left of the time limit of the last gocore_etcd_client_close; if there was none, the
+/// configuration's `close_timeout_ms`, else 5 s. At the limit, calls in flight complete with CLOSED. The time that
+/// callbacks take on this thread is not limited. Work of gocore_etcd_election_run that has not returned by then
+/// continues.
+///
+/// Inside a callback it only does what gocore_etcd_client_close does there: it neither waits for callbacks nor runs
+/// any.
+///
+/// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors: those
+/// of gocore_etcd_client_close. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_client_finish(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "client.finish";
+    enter(op, err, || {
+        let client = handle(op, "client", client)?;
+        let until = match (limit(op, timeout_ms)?, client.was_to_close_by()) {
+            (Limit::Default, Some(until)) => until,
+            (limit, _) => client.closes_by(limit, FINISH_LIMIT),
+        };
+        match &client.executor {
+            CallbackExecutor::Dispatch(queue) if !executor::is_inside() => finish(op, &client, queue, until),
+            _ => client.close(op, until),
+        }
+        .map(|()| OK)
+    })
+}
+
+/// Closes while this thread runs the callbacks, because closing may wait for them.
+fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Until) -> Result<()> {
+    let runtime = client.runtime(op)?;
+    client.closing.cancel();
+    let (closing, ended) = (client.client.clone(), client.all_ended());
+    let close = async move {
+        let closed = closing.close().await;
+        ended.await;
+        closed
+    };
+    let result = Arc::new(OnceLock::new());
+    let (background, queued, outcome) = (client.background.clone(), queue.clone(), result.clone());
+    let last = runtime.clone();
+    let complete = move |closed: Result<()>| {
+        // Calls in flight now call back, and no new ones begin.
+        background.over.cancel();
+        let rest = background.callbacks_ended();
+        let tell = move |_: Result<()>| {
+            drop(outcome.set(closed));
+            queued.wake();
+        };
+        Operation::start(&last, op, Limit::Never, CancelToken::new(), rest.map(Ok), tell);
+    };
+    Operation::start(&runtime, op, left(until), CancelToken::new(), close, complete);
+    drop(runtime);
+    queue.dispatch_until(|| result.get().is_some());
+    client.end_threads(left(until));
+    result.get().cloned().unwrap_or(Ok(()))
+}

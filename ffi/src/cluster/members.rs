@@ -1,0 +1,209 @@
+//! Members
+//!
+//! What gocore_etcd_cluster_members and gocore_etcd_cluster_status return. For an `index` beyond the last member, each
+//! function returns 0, false or NULL. The version and what follows it are the status: they are zero or empty after
+//! gocore_etcd_cluster_members, and for a member that has an error.
+
+use std::ffi::c_char;
+use std::ptr;
+
+use gocore_etcd_core::{Member, MemberStatus};
+
+use crate::common::args::getter;
+use crate::common::out::{self, Plain, Text};
+
+/// The members of a cluster.
+///
+/// Ownership: freed with gocore_etcd_member_listing_free. Threads: any number may read it at once.
+pub struct gocore_etcd_member_listing(Vec<Listed>);
+
+/// A member, with its strings as C needs them.
+struct Listed {
+    status: MemberStatus,
+    name: Text,
+    client_urls: Vec<Text>,
+    peer_urls: Vec<Text>,
+    error: Option<Text>,
+    version: Text,
+    alarms: Vec<Text>,
+}
+
+impl gocore_etcd_member_listing {
+    pub(crate) fn of_members(members: Vec<Member>) -> Self {
+        let without_status = |member| {
+            let mut status = MemberStatus::default();
+            status.member = member;
+            status
+        };
+        Self::of_status(members.into_iter().map(without_status).collect())
+    }
+
+    pub(crate) fn of_status(members: Vec<MemberStatus>) -> Self {
+        let texts = |strings: &[String]| strings.iter().cloned().map(Text::from).collect();
+        let listed = |status: MemberStatus| Listed {
+            name: status.member.name.clone().into(),
+            client_urls: texts(&status.member.client_urls),
+            peer_urls: texts(&status.member.peer_urls),
+            error: status.error.clone().map(Text::from),
+            version: status.version.clone().into(),
+            alarms: texts(&status.alarms),
+            status,
+        };
+        Self(members.into_iter().map(listed).collect())
+    }
+}
+
+fn borrowed(text: Option<&Text>) -> *const c_char {
+    text.map_or(ptr::null(), |text| text.borrowed(&Plain::new(ptr::null_mut())))
+}
+
+/// The number of members.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_member_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.len())
+}
+
+/// The id of the member at `index`. etcdctl shows it in hexadecimal digits.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
+    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.member.id))
+}
+
+/// Its name. Empty if the member was added and has not started yet.
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_name(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.name)))
+}
+
+/// The URL number `n` that it advertises to clients, or NULL beyond the last.
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_client_url(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+    n: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.client_urls.get(n))))
+}
+
+/// The URL number `n` at which the other members reach it, or NULL beyond the last.
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_peer_url(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+    n: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.peer_urls.get(n))))
+}
+
+/// Whether it is a learner, which does not vote.
+///
+/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_is_learner(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> bool {
+    getter(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.member.is_learner))
+}
+
+/// Why it has not reported its status. NULL if it has, or was not asked.
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_error(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.error.as_ref())))
+}
+
+/// Its version of etcd, such as "3.6.5".
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_version(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.version)))
+}
+
+/// Whether it is the leader.
+///
+/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_is_leader(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> bool {
+    getter(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.is_leader))
+}
+
+/// The id of the leader that it knows. 0 if it knows none.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
+    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.leader))
+}
+
+/// The revision that it has applied.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
+    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.revision))
+}
+
+/// The size of its database file in bytes. The quota applies to it.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_db_size(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
+    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size))
+}
+
+/// The bytes of that file that are in use. Defragmenting frees the rest.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> i64 {
+    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size_in_use))
+}
+
+/// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
+/// cluster.
+///
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_alarm(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+    n: usize,
+) -> *const c_char {
+    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.alarms.get(n))))
+}
+
+/// Frees `listing`. NULL is allowed.
+///
+/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_free(listing: *mut gocore_etcd_member_listing) {
+    out::free(listing);
+}

@@ -1,0 +1,26 @@
+//! What all capabilities share. It uses none of them.
+//!
+//! - [`version`], [`error`], [`cancel`], [`subscription`], [`log`]: sections of the header
+//! - `args`: checks the arguments that C passes and converts them to Rust types
+//! - `out`: passes results to C, and frees them
+//! - `entry_point`: the start of every function (panic guard, signal mask, error output), and how a blocking call waits
+//! - `executor`: the threads that run callbacks, and dispatching
+//! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
+//! - `callback`: completions and subscriptions
+//! - `client_shared`, `request`: the client behind a handle, and a request with it
+//! - [`held`]: what is held until it is released or lost
+
+pub(crate) mod args;
+pub(crate) mod background;
+pub(crate) mod callback;
+pub mod cancel;
+pub(crate) mod client_shared;
+pub(crate) mod entry_point;
+pub mod error;
+pub(crate) mod executor;
+pub mod held;
+pub mod log;
+pub(crate) mod out;
+pub(crate) mod request;
+pub mod subscription;
+pub mod version;

@@ -1,0 +1,189 @@
+//! Checks the arguments that C passes and converts them to Rust types.
+//!
+//! This relies on the conventions on the header's first page: a pointer that is not NULL points to a value of its type
+//! for as long as the call runs. Everything that can be checked is checked, and the error names the argument.
+
+use std::borrow::Cow;
+use std::ffi::{CStr, c_char, c_void};
+use std::fmt::Display;
+use std::mem::MaybeUninit;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::slice;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::{ForkGuarded, Limit, failed, invalid};
+use gocore_etcd_core::{Error, ErrorKind, Result};
+
+/// The longest time limit: a year. A longer one is a mistake, or was meant to be -1.
+const MAX_MS: i64 = 365 * 24 * 3600 * 1000;
+
+/// A struct that states a larger size than this was never initialised.
+const MAX_STRUCT_SIZE: usize = 64 * 1024;
+
+/// A handle that functions are called on. Its content is shared, so that a call that has begun can finish after the
+/// handle was freed.
+pub(crate) trait Handle {
+    type Shared;
+    fn shared(&self) -> &ForkGuarded<Arc<Self::Shared>>;
+}
+
+/// Returns the content of a handle. NULL and handles from before a fork are refused before any lock is taken.
+pub(crate) fn handle<T: Handle>(op: &'static str, argument: &str, handle: *const T) -> Result<Arc<T::Shared>> {
+    optional_handle(op, handle)?.ok_or_else(|| invalid(op, argument, "must not be NULL"))
+}
+
+/// As [`handle`], but NULL means that there is none.
+pub(crate) fn optional_handle<T: Handle>(op: &'static str, handle: *const T) -> Result<Option<Arc<T::Shared>>> {
+    // SAFETY: by the conventions it is NULL or a live handle of this type. Only the `Arc` inside is kept.
+    let Some(handle) = (unsafe { handle.as_ref() }) else { return Ok(None) };
+    handle.shared().get(op).map(|shared| Some(Arc::clone(shared)))
+}
+
+/// Reads a value from a handle. Returns `zero` for NULL and after a panic.
+pub(crate) fn getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
+    // SAFETY: by the header's conventions it is NULL or a live handle of this type.
+    let Some(handle) = (unsafe { handle.as_ref() }) else { return zero };
+    catch_unwind(AssertUnwindSafe(|| read(handle))).unwrap_or(zero)
+}
+
+/// Text in UTF-8 that ends with NUL.
+pub(crate) fn text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<&'a str> {
+    optional_text(op, argument, text)?.ok_or_else(|| invalid(op, argument, "must not be NULL"))
+}
+
+/// As [`text`], but NULL means that there is none.
+pub(crate) fn optional_text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Option<&'a str>> {
+    if text.is_null() {
+        return Ok(None);
+    }
+    // SAFETY: by the conventions it is text that ends with NUL and stays valid during the call.
+    let text = unsafe { CStr::from_ptr(text) };
+    text.to_str().map(Some).map_err(|error| invalid(op, argument, format!("is no UTF-8: {error}")))
+}
+
+/// As [`text`], for text in any encoding: bytes that are not UTF-8 are replaced.
+pub(crate) fn lossy_text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Cow<'a, str>> {
+    if text.is_null() {
+        return Err(invalid(op, argument, "must not be NULL"));
+    }
+    // SAFETY: as in `optional_text`.
+    Ok(unsafe { CStr::from_ptr(text) }.to_string_lossy())
+}
+
+/// Bytes with their length. NULL is allowed if the length is 0.
+pub(crate) fn bytes<'a>(
+    op: &'static str,
+    argument: impl Display,
+    bytes: *const c_void,
+    len: usize,
+) -> Result<&'a [u8]> {
+    array(op, argument, bytes.cast::<u8>(), len)
+}
+
+/// An array with its length. NULL is allowed if the length is 0.
+pub(crate) fn array<'a, T>(op: &'static str, argument: impl Display, first: *const T, len: usize) -> Result<&'a [T]> {
+    if len == 0 {
+        return Ok(&[]);
+    }
+    if first.is_null() {
+        return Err(refused(op, argument, format!("is NULL, with a length of {len}")));
+    }
+    if !first.is_aligned() {
+        return Err(refused(op, argument, "is not aligned"));
+    }
+    if len.checked_mul(size_of::<T>().max(1)).is_none_or(|size| size > isize::MAX as usize) {
+        return Err(refused(op, argument, format!("a length of {len} is more than there is memory")));
+    }
+    // SAFETY: it is not NULL, is aligned, and has at most `isize::MAX` bytes. By the conventions there are `len`
+    // elements, and nobody changes them while the call runs.
+    Ok(unsafe { slice::from_raw_parts(first, len) })
+}
+
+/// A C struct that begins with its size, so that later versions can add fields.
+///
+/// # Safety
+/// The type must be `repr(C)` and begin with a `usize`. Every bit pattern, including all zeros, must be a valid value
+/// of it (numbers, raw pointers, optional function pointers).
+pub(crate) unsafe trait Input: Copy {
+    /// Its size in the first version of the library.
+    const FIRST_SIZE: usize;
+}
+
+/// Copies such a struct. None for NULL. Fields that the caller's version does not have are zero, which is their
+/// default. Fields that this version does not have must be zero. A struct that is smaller than in the first version is
+/// refused.
+pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *const T) -> Result<Option<T>> {
+    if given.is_null() {
+        return Ok(None);
+    }
+    // SAFETY: by the conventions it points to such a struct, which begins with its size.
+    let size = unsafe { given.cast::<usize>().read_unaligned() };
+    if !(T::FIRST_SIZE..=MAX_STRUCT_SIZE).contains(&size) {
+        let why = format!("struct_size is {size}, expected {}: use its _INIT macro", size_of::<T>());
+        return Err(refused(op, argument, why));
+    }
+    // SAFETY: by the conventions the struct is as large as it says.
+    let given = unsafe { slice::from_raw_parts(given.cast::<u8>(), size) };
+    let (known, unknown) = given.split_at(size.min(size_of::<T>()));
+    if unknown.iter().any(|byte| *byte != 0) {
+        let why = format!("{argument}: uses options that this version of the library does not have");
+        return Err(failed(ErrorKind::Unsupported, op, why));
+    }
+    let mut copy = MaybeUninit::<T>::zeroed();
+    // SAFETY: `known` is at most as long as T and does not overlap `copy`. Every bit pattern is a valid T, as the trait
+    // requires.
+    unsafe {
+        copy.as_mut_ptr().cast::<u8>().copy_from_nonoverlapping(known.as_ptr(), known.len());
+        Ok(Some(copy.assume_init()))
+    }
+}
+
+/// A time limit: 0 is the call's default, -1 is none.
+pub(crate) fn limit(op: &'static str, timeout_ms: i64) -> Result<Limit> {
+    match timeout_ms {
+        0 => Ok(Limit::Default),
+        -1 => Ok(Limit::Never),
+        ms => milliseconds(op, "timeout_ms", ms).map(Limit::After),
+    }
+}
+
+/// A duration. Zero is passed on: its meaning, usually a default, is up to the callee.
+pub(crate) fn milliseconds(op: &'static str, argument: &str, ms: i64) -> Result<Duration> {
+    match u64::try_from(ms) {
+        Ok(ms) if ms <= MAX_MS as u64 => Ok(Duration::from_millis(ms)),
+        _ => Err(invalid(op, argument, format!("{ms} ms is out of range: 0 to {MAX_MS}"))),
+    }
+}
+
+/// The value of an enumeration for its number in C.
+pub(crate) fn choice<T: Copy>(
+    op: &'static str,
+    argument: impl Display,
+    number: i32,
+    choices: &[(i32, T)],
+) -> Result<T> {
+    let chosen = choices.iter().find(|(known, _)| *known == number);
+    chosen.map(|(_, value)| *value).ok_or_else(|| refused(op, argument, format!("{number} is no value of it")))
+}
+
+/// An option that is switched off with 0 and on with 1.
+pub(crate) fn flag(op: &'static str, argument: impl Display, number: i32) -> Result<bool> {
+    choice(op, argument, number, &[(0, false), (1, true)])
+}
+
+/// Checks a reserved field, so that later versions can use it.
+pub(crate) fn must_be_zero(op: &'static str, argument: impl Display, number: i32) -> Result<()> {
+    match number {
+        0 => Ok(()),
+        _ => Err(refused(op, argument, "must be zero")),
+    }
+}
+
+/// An invalid argument whose name is only formatted for the error.
+pub(crate) fn refused(op: &'static str, argument: impl Display, why: impl Display) -> Error {
+    invalid(op, &argument.to_string(), why)
+}
+
+#[cfg(test)]
+mod tests;

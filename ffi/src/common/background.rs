@@ -1,0 +1,223 @@
+//! What runs behind a handle: the runtime that does the work, where callbacks run, and the callbacks that closing waits
+//! for.
+//!
+//! Each client has one, shared by everything that was made with the client. What needs no etcd, such as a configuration
+//! in a file, has one without a client.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use gocore_etcd_core::bridge::{
+    CancelToken, ForkGuarded, Limit, PerProcess, Runtime, failed, happens_before, wait_for_threads,
+};
+use gocore_etcd_core::{ErrorKind, Result};
+use tokio::sync::watch;
+
+use crate::common::entry_point::{CALLS, wait};
+use crate::common::executor::{CallbackExecutor, Member, end_unless_needed};
+
+pub(crate) struct Background {
+    /// None after a client was closed.
+    running: RwLock<Option<Running>>,
+    /// Where callbacks run.
+    pub(crate) executor: CallbackExecutor,
+    /// Cancelled when closing begins. No callback of a subscription begins after that.
+    pub(crate) closing: CancelToken,
+    /// Cancelled when nobody will run callbacks any more. Calls in flight then fail with Closed, and no new ones begin.
+    pub(crate) over: CancelToken,
+    pending: Arc<watch::Sender<Counts>>,
+}
+
+/// Keeps the runtime running.
+pub(crate) struct Running(Runtime);
+
+/// How many of them there are.
+static RUNNING: PerProcess<AtomicUsize> = PerProcess::new();
+
+impl Running {
+    /// # Errors
+    /// ResourceExhausted if the system provides no thread.
+    pub(crate) fn start(op: &'static str) -> Result<Self> {
+        Ok(Self::from(Runtime::shared(op)?))
+    }
+}
+
+impl From<Runtime> for Running {
+    fn from(runtime: Runtime) -> Self {
+        RUNNING.get().fetch_add(1, Ordering::Relaxed);
+        Self(runtime)
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        RUNNING.get().fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// How long closing waits for the library's threads. They need a moment, unless a name lookup hangs.
+const THREADS_LIMIT: Duration = Duration::from_secs(1);
+
+/// What closing waits for.
+#[derive(Clone, Copy, Debug, Default)]
+struct Counts {
+    /// Calls and subscriptions that may still call back.
+    callbacks: usize,
+    /// The same for work that has its own thread and may run for hours.
+    works: usize,
+    /// How many of these wait for the others, because their callback reports that the client is closed.
+    waiting: usize,
+}
+
+impl Background {
+    pub(crate) fn new(runtime: Runtime, executor: CallbackExecutor) -> Self {
+        let running = RwLock::new(Some(Running::from(runtime)));
+        Self { running, executor, closing: CancelToken::new(), over: CancelToken::new(), pending: Arc::default() }
+    }
+
+    /// The runtime that does the work. After closing, calls start another one, which ends with them.
+    ///
+    /// # Errors
+    /// ResourceExhausted if the system provides no thread.
+    pub(crate) fn runtime(&self, op: &'static str) -> Result<Runtime> {
+        match &*self.running.read().unwrap_or_else(PoisonError::into_inner) {
+            Some(running) => Ok(running.0.clone()),
+            None => Runtime::shared(op),
+        }
+    }
+
+    /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads have
+    /// ended, so that tools such as valgrind find none at the end of the program.
+    pub(crate) fn end_threads(&self, limit: Limit) {
+        drop(self.running.write().unwrap_or_else(PoisonError::into_inner).take());
+        let limit = match limit {
+            Limit::After(limit) => limit.min(THREADS_LIMIT),
+            Limit::Default | Limit::Never => THREADS_LIMIT,
+        };
+        wait_for_threads(limit, || RUNNING.get().load(Ordering::Relaxed) == 0 && end_unless_needed());
+    }
+
+    /// Runs `work` on the runtime and blocks until it ends.
+    pub(crate) fn wait<T: Send + 'static>(
+        &self,
+        op: &'static str,
+        limit: Limit,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> Result<T> {
+        wait(&self.runtime(op)?, op, limit, CancelToken::new(), work)
+    }
+
+    /// Blocks until no callback can come any more.
+    ///
+    /// # Errors
+    /// DeadlineExceeded if a callback still runs at the limit.
+    pub(crate) fn wait_for_callbacks(&self, op: &'static str, limit: Limit) -> Result<()> {
+        let ended = self.all_ended();
+        self.wait(op, limit, ended.map(Ok)).map_err(|error| match error.kind() {
+            ErrorKind::DeadlineExceeded => failed(error.kind(), op, "callbacks still run"),
+            _ => error,
+        })
+    }
+
+    /// Completes when no callback can come any more.
+    pub(crate) fn all_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+        self.until(|counts| counts.callbacks + counts.works == 0)
+    }
+
+    /// As [`all_ended`](Self::all_ended), but without waiting for work that has its own thread.
+    pub(crate) fn callbacks_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+        self.until(|counts| counts.callbacks == 0)
+    }
+
+    fn until(&self, holds: fn(&Counts) -> bool) -> impl Future<Output = ()> + Send + 'static + use<> {
+        let mut pending = self.pending.subscribe();
+        async move { drop(pending.wait_for(holds).await) }
+    }
+
+    /// Runs `work` until it ends. Fails with Closed if `over` is cancelled first.
+    pub(crate) fn unless_over<T, W: Future<Output = Result<T>> + Send + 'static>(
+        &self,
+        op: &'static str,
+        work: W,
+    ) -> impl Future<Output = Result<T>> + Send + 'static + use<T, W> {
+        let over = self.over.clone();
+        async move {
+            tokio::select! {
+                biased;
+                result = work => result,
+                () = over.cancelled() => Err(failed(ErrorKind::Closed, op, "the client was closed meanwhile")),
+            }
+        }
+    }
+
+    /// As [`all_ended`](Self::all_ended), for a call that has a callback itself: waits for all others.
+    pub(crate) fn others_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+        let pending = self.pending.clone();
+        async move {
+            pending.send_modify(|counts| counts.waiting += 1);
+            let _waiting = Waiting(&pending);
+            drop(pending.subscribe().wait_for(|counts| counts.callbacks + counts.works <= counts.waiting).await);
+        }
+    }
+}
+
+struct Waiting<'a>(&'a watch::Sender<Counts>);
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.0.send_modify(|counts| counts.waiting -= 1);
+    }
+}
+
+impl AsRef<Background> for Background {
+    fn as_ref(&self) -> &Background {
+        self
+    }
+}
+
+/// Counts something that may still call back, until it is dropped. Also ensures that there is a thread for the
+/// callback.
+pub(crate) struct Pending {
+    of: ForkGuarded<Arc<watch::Sender<Counts>>>,
+    counted: Counted,
+    _member: Member,
+}
+
+/// Selects the count.
+type Counted = fn(&mut Counts) -> &mut usize;
+
+impl Pending {
+    /// # Errors
+    /// ResourceExhausted if the system provides no thread. Closed if nobody would run the callback.
+    pub(crate) fn begin(background: &Background, op: &'static str) -> Result<Self> {
+        Self::counted(background, op, |counts| &mut counts.callbacks)
+    }
+
+    /// The same for work that has its own thread.
+    pub(crate) fn begin_work(background: &Background, op: &'static str) -> Result<Self> {
+        Self::counted(background, op, |counts| &mut counts.works)
+    }
+
+    fn counted(background: &Background, op: &'static str, counted: Counted) -> Result<Self> {
+        let member = Member::join(op)?;
+        background.pending.send_modify(|counts| *counted(counts) += 1);
+        let pending = Self { of: ForkGuarded::new(background.pending.clone()), counted, _member: member };
+        // Checked after counting: cancelling `over` either happens before this check, or waits for this count.
+        if background.over.is_cancelled() {
+            return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+        }
+        Ok(pending)
+    }
+}
+
+impl Drop for Pending {
+    fn drop(&mut self) {
+        // Closing the client waits for this.
+        happens_before(&CALLS);
+        if let Ok(pending) = self.of.get("pending") {
+            pending.send_modify(|counts| *(self.counted)(counts) -= 1);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Calls that do not block. Each runs one callback, which owns the result or the error.
+
+use std::ffi::c_void;
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, guarded, invalid, or_key};
+
+use super::user_data::UserData;
+use crate::common::background::{Background, Pending};
+use crate::common::entry_point::{OK, enter, given_up, panic_for_a_test};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out;
+use crate::common::subscription::gocore_etcd_user_free;
+
+/// Calls the C function. `made` is None exactly when `err` is not NULL.
+pub(crate) trait Callback<T>: Send + 'static {
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<T>, err: *mut gocore_etcd_error);
+}
+
+impl<H: 'static> Callback<H> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error) {
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<H>, err: *mut gocore_etcd_error) {
+        self(user_data, status, made.map_or(ptr::null_mut(), out::given), err);
+    }
+}
+
+/// For calls that may find nothing. The callback then receives NULL and no error.
+impl<H: 'static> Callback<Option<H>>
+    for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error)
+{
+    fn call(
+        self,
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        made: Option<Option<H>>,
+        err: *mut gocore_etcd_error,
+    ) {
+        self(user_data, status, made.flatten().map_or(ptr::null_mut(), out::given), err);
+    }
+}
+
+/// For calls that return a number. It is 0 after an error.
+impl<N: Default + 'static> Callback<N> for extern "C" fn(*mut c_void, gocore_etcd_status, N, *mut gocore_etcd_error) {
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<N>, err: *mut gocore_etcd_error) {
+        self(user_data, status, made.unwrap_or_default(), err);
+    }
+}
+
+/// For calls that return nothing but success.
+impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_error) {
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, _: Option<()>, err: *mut gocore_etcd_error) {
+        self(user_data, status, err);
+    }
+}
+
+/// What a call that does not block has prepared: its arguments are checked, and nothing has started yet.
+pub(crate) struct Ready<O, W, M> {
+    /// The client, or another object with the background that runs the work.
+    pub(crate) owner: Arc<O>,
+    pub(crate) limits: (Limit, CancelToken),
+    /// The key for errors that name none.
+    pub(crate) key: String,
+    /// Whether the call writes that key. If the time limit ends the call, the write may still have been applied.
+    pub(crate) writes: bool,
+    /// It becomes a future when nothing can fail any more.
+    pub(crate) work: W,
+    /// Converts the result of `work` to what the callback receives.
+    pub(crate) make: M,
+}
+
+/// Implements a function that does not block. `ready` checks the arguments and prepares the work; `callback` runs
+/// exactly once with the result. If anything fails before the work starts, `callback` never runs, and `user_free` has
+/// run before this returns.
+pub(crate) fn begin<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static, T: Send + 'static, H: 'static, W, M>(
+    op: &'static str,
+    callback: Option<C>,
+    (user_data, user_free): (*mut c_void, gocore_etcd_user_free),
+    err: *mut *mut gocore_etcd_error,
+    ready: impl FnOnce(&'static str) -> Result<Ready<O, W, M>>,
+) -> gocore_etcd_status
+where
+    W: IntoFuture<Output = Result<T>, IntoFuture: Send + 'static>,
+    M: FnOnce(T, Arc<O>) -> H + Send + 'static,
+{
+    // Dropped after any failure below, which runs `user_free`.
+    let user = UserData::new(user_data, user_free);
+    enter(op, err, move || {
+        let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
+        let Ready { owner, limits: (limit, cancel), key, writes, work, make } = ready(op)?;
+        let background = (*owner).as_ref();
+        let (runtime, executor) = (background.runtime(op)?, background.executor.clone());
+        let pending = Pending::begin(background, op)?;
+        let complete = move |result: Result<T>| {
+            let job = move || {
+                // The callback must run whatever happens here, because the application waits for it.
+                let made = guarded(op, || {
+                    panic_for_a_test(op, "callback");
+                    Ok(make(result?, owner))
+                });
+                let described = |failure| if writes { given_up(failure, limit, &key) } else { or_key(failure, key) };
+                match made {
+                    Ok(made) => callback.call(user.data(), OK, Some(made), ptr::null_mut()),
+                    Err(failure) => {
+                        let status = failure.kind().into();
+                        callback.call(user.data(), status, None, out::given(described(failure).into()));
+                    }
+                }
+                drop(user);
+                drop(pending);
+            };
+            executor.push(Box::new(job));
+        };
+        Operation::start(&runtime, op, limit, cancel, work.into_future(), complete);
+        Ok(OK)
+    })
+}

@@ -1,0 +1,58 @@
+//! A subscription to the loss of a lock, a leadership or a lease: one callback if it is lost, none if it is released.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{CancelToken, Limit, Operation};
+
+use super::user_data::UserData;
+use crate::common::background::{Background, Pending};
+use crate::common::executor::events::{After, Events, Handler};
+use crate::common::out::Out;
+use crate::common::subscription::gocore_etcd_subscription;
+
+/// The callback for the loss.
+pub(crate) type Lost = extern "C" fn(user_data: *mut c_void);
+
+/// Starts the subscription. It keeps neither the client nor the lock, leadership or lease alive. `loss` completes with
+/// true if that was lost, and with false if it was released.
+///
+/// # Errors
+/// ResourceExhausted if the system provides no thread. `user` has then been dropped.
+pub(crate) fn subscribe(
+    op: &'static str,
+    background: &Background,
+    out: Out<gocore_etcd_subscription>,
+    loss: impl Future<Output = bool> + Send + 'static,
+    callback: Lost,
+    user: UserData,
+) -> Result<()> {
+    let runtime = background.runtime(op)?;
+    let pending = Pending::begin(background, op)?;
+    let events = Events::new(background.executor.clone(), Loss { callback, user, _pending: pending });
+    events.make_urgent();
+    out.give(events.clone().into());
+    let cancelled = events.cancelled().clone();
+    let work = background.unless_over(op, async move { Ok(loss.await) });
+    let complete = move |lost: Result<bool>| match lost {
+        Ok(true) => events.wake(),
+        // Released, or the subscription has ended: there is nothing to report.
+        _ => events.cancel(),
+    };
+    Operation::start(&runtime, op, Limit::Never, cancelled, work, complete);
+    Ok(())
+}
+
+struct Loss {
+    callback: Lost,
+    user: UserData,
+    /// Dropped after `user`, so that closing also waits for `user_free`.
+    _pending: Pending,
+}
+
+impl Handler for Loss {
+    fn call(&mut self, _: &CancelToken) -> After {
+        (self.callback)(self.user.data());
+        After::Over
+    }
+}

@@ -1,0 +1,60 @@
+use std::ptr;
+use std::sync::mpsc::{RecvTimeoutError, TryRecvError};
+use std::sync::{OnceLock, mpsc};
+use std::time::Duration;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::Runtime;
+
+use super::*;
+use crate::common::executor::CallbackExecutor;
+use crate::common::executor::dispatch::Queue;
+
+/// The subscription is cancelled after the dispatching thread has begun to take the second event.
+#[test]
+fn no_callback_begins_after_cancelling_has_returned() {
+    let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
+    let executor = CallbackExecutor::Dispatch(queue.clone());
+    let background = Background::new(Runtime::shared("test").expect("a runtime"), executor);
+    let subscription = Arc::new(OnceLock::<Arc<Events>>::new());
+    let cancelling = subscription.clone();
+    let source = stream::iter(1..).map(move |event| {
+        if event == 2 {
+            cancelling.get().expect("given before the first callback").cancel();
+        }
+        Ok(event)
+    });
+    let (receives, events) = mpsc::channel();
+    let call = move |_, event| receives.send(event).expect("waited for");
+    let give = |events| assert!(subscription.set(events).is_ok());
+    subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, give).expect("a thread");
+    let mut received = Vec::new();
+    loop {
+        match events.try_recv() {
+            Ok(event) => received.push(event),
+            Err(TryRecvError::Empty) => assert_eq!(queue.dispatch(1, Limit::After(Duration::from_secs(60))), 1),
+            // The subscription has ended and dropped its callback.
+            Err(TryRecvError::Disconnected) => break,
+        }
+    }
+    assert!(matches!(received[..], [Ok(1)]), "{received:?}");
+}
+
+/// The handler is not dropped until the application dispatches, but the source is.
+#[test]
+fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
+    let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
+    let background = Background::new(Runtime::shared("test").expect("a runtime"), CallbackExecutor::Dispatch(queue));
+    let (lives, ended) = mpsc::channel::<()>();
+    let source = stream::iter(1..).map(move |event| {
+        let _lives = &lives;
+        Ok(event)
+    });
+    let subscription = OnceLock::<Arc<Events>>::new();
+    let give = |events| assert!(subscription.set(events).is_ok());
+    let user = UserData::new(ptr::null_mut(), None);
+    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), give).expect("a thread");
+    assert_eq!(ended.try_recv(), Err(TryRecvError::Empty));
+    subscription.get().expect("given").cancel();
+    assert_eq!(ended.recv_timeout(Duration::from_secs(60)), Err(RecvTimeoutError::Disconnected));
+}

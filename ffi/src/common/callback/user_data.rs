@@ -1,0 +1,43 @@
+//! The pointer that C passes with a callback. It is given back exactly once.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::bridge::Generation;
+
+use crate::common::subscription::gocore_etcd_user_free;
+
+/// Dropping it runs `user_free`, except in a forked child.
+pub(crate) struct UserData {
+    data: *mut c_void,
+    free: gocore_etcd_user_free,
+    born: Generation,
+}
+
+// SAFETY: by the conventions `user_data` may be used on the library's threads. The library only passes it on.
+unsafe impl Send for UserData {}
+// SAFETY: as above. A shared reference only returns the pointer.
+unsafe impl Sync for UserData {}
+
+impl UserData {
+    pub(crate) fn new(data: *mut c_void, free: gocore_etcd_user_free) -> Self {
+        Self { data, free, born: Generation::current() }
+    }
+
+    /// Whether there is neither data to pass on nor a function to free it.
+    pub(crate) fn is_nothing(&self) -> bool {
+        self.data.is_null() && self.free.is_none()
+    }
+
+    /// The pointer that the callback receives.
+    pub(crate) fn data(&self) -> *mut c_void {
+        self.data
+    }
+}
+
+impl Drop for UserData {
+    fn drop(&mut self) {
+        if let (Some(free), true) = (self.free, self.born.is_current()) {
+            free(self.data);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The part of a client that its handle, the calls on it and the objects that were made with it share.
+
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::{Client, Result};
+
+use crate::common::background::Background;
+use crate::common::executor::{self, CallbackExecutor};
+
+/// Shared by the handle, the calls on it, and everything that was made with the client.
+pub(crate) struct ClientShared {
+    pub(crate) client: Client,
+    pub(crate) background: Arc<Background>,
+    /// The configured time limit for closing. Zero is the default of each call.
+    close_timeout: Duration,
+    /// The deadline for closing, once it has begun.
+    close_by: Mutex<Option<Until>>,
+}
+
+/// A point in time. None is never.
+pub(crate) type Until = Option<Instant>;
+
+pub(crate) fn left(until: Until) -> Limit {
+    until.map_or(Limit::Never, |at| Limit::After(at.saturating_duration_since(Instant::now())))
+}
+
+impl ClientShared {
+    pub(crate) fn new(client: Client, background: Background, close_timeout: Duration) -> Self {
+        Self { client, background: Arc::new(background), close_timeout, close_by: Mutex::default() }
+    }
+
+    /// Sets the deadline for closing, which begins now: after `limit`, or after the client's own limit, or after
+    /// `default`.
+    pub(crate) fn closes_by(&self, limit: Limit, default: Duration) -> Until {
+        let limit = match limit {
+            Limit::Default if self.close_timeout.is_zero() => default,
+            Limit::Default => self.close_timeout,
+            Limit::After(limit) => limit,
+            Limit::Never => Duration::MAX,
+        };
+        let until = Instant::now().checked_add(limit);
+        *self.close_by.lock().unwrap_or_else(PoisonError::into_inner) = Some(until);
+        until
+    }
+
+    /// The deadline that was set when closing began, if it has.
+    pub(crate) fn was_to_close_by(&self) -> Option<Until> {
+        *self.close_by.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Closes, and waits for the remaining callbacks where that is possible.
+    pub(crate) fn close(&self, op: &'static str, until: Until) -> Result<()> {
+        self.closing.cancel();
+        let closing = self.client.clone();
+        let limit = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+        let closed = self.wait(op, Limit::Never, async move { closing.close_within(limit).await });
+        // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
+        // thread.
+        let returned = match matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside() {
+            true => self.wait_for_callbacks(op, left(until)),
+            false => Ok(()),
+        };
+        if !executor::is_inside() {
+            self.end_threads(left(until));
+        }
+        closed.and(returned)
+    }
+}
+
+/// For `client.wait`, `client.closing` and the like.
+impl Deref for ClientShared {
+    type Target = Background;
+    fn deref(&self) -> &Background {
+        &self.background
+    }
+}
+
+impl AsRef<Background> for ClientShared {
+    fn as_ref(&self) -> &Background {
+        &self.background
+    }
+}

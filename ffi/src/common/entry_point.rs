@@ -1,0 +1,64 @@
+//! The start of every C function, and how a blocking one waits.
+
+use std::future::Future;
+
+pub(crate) use gocore_etcd_core::bridge::panic_for_a_test;
+use gocore_etcd_core::bridge::{
+    CancelToken, Limit, Operation, Runtime, failed, guarded, happens_after, happens_before, maybe_applied, or_key,
+};
+use gocore_etcd_core::{Error, ErrorKind, Result};
+
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::Out;
+
+pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS_OK;
+
+/// For ThreadSanitizer: what a thread does before a call happens before what another does after a later call, or in a later
+/// callback. For example, one has released a lock and the other has acquired it.
+pub(crate) static CALLS: u8 = 0;
+
+/// Runs `work` and catches panics. `*err` is NULL at first, and receives the error if there is one.
+pub(crate) fn enter(
+    op: &'static str,
+    err: *mut *mut gocore_etcd_error,
+    work: impl FnOnce() -> Result<gocore_etcd_status>,
+) -> gocore_etcd_status {
+    let err = Out::optional(err);
+    let work = || {
+        panic_for_a_test(op, "entry");
+        work()
+    };
+    happens_before(&CALLS);
+    let result = guarded(op, work);
+    happens_after(&CALLS);
+    match result {
+        Ok(status) => status,
+        Err(error) => {
+            let status = error.kind().into();
+            if let Some(err) = err {
+                err.give(error.into());
+            }
+            status
+        }
+    }
+}
+
+/// Runs `work` and blocks this thread until it ends.
+pub(crate) fn wait<T: Send + 'static>(
+    runtime: &Runtime,
+    op: &'static str,
+    limit: Limit,
+    cancel: CancelToken,
+    work: impl Future<Output = Result<T>> + Send + 'static,
+) -> Result<T> {
+    if Runtime::is_this_thread() {
+        return Err(failed(ErrorKind::WrongContext, op, "a blocking call on the library's own thread"));
+    }
+    Operation::run(runtime, op, limit, cancel, work)
+}
+
+/// If the caller's time limit ended a write, the write may still have been applied.
+pub(crate) fn given_up(error: Error, limit: Limit, key: &str) -> Error {
+    let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(limit, Limit::After(_));
+    or_key(if cut { maybe_applied(error) } else { error }, key)
+}

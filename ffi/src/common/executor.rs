@@ -1,0 +1,121 @@
+//! The threads that run callbacks.
+//!
+//! - `pool`: threads for callbacks, which are added so that a slow callback delays no other
+//! - `dispatch`: the queue of a client whose application runs the callbacks itself
+//! - `thread`: a separate thread for a callback that does the application's work
+//! - `events`: a subscription, which runs one callback at a time, can be cancelled from any thread, and ends once
+
+pub(crate) mod dispatch;
+pub(crate) mod events;
+mod pool;
+mod thread;
+
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::happens_after;
+
+use self::dispatch::Queue;
+pub(crate) use self::pool::{Member, end_unless_needed};
+pub(crate) use self::thread::OwnThread;
+use crate::common::entry_point::CALLS;
+
+/// A function to run where callbacks run.
+pub(crate) type Job = Box<dyn FnOnce() + Send>;
+
+/// Where the callbacks of a client run.
+#[derive(Clone)]
+pub(crate) enum CallbackExecutor {
+    /// On threads of the library.
+    Threads,
+    /// On threads of the application, when it dispatches.
+    Dispatch(Arc<Queue>),
+    /// On a separate thread for one subscription.
+    Own(OwnThread),
+}
+
+impl CallbackExecutor {
+    /// Schedules `job`. Never runs it during this call, and never waits.
+    pub(crate) fn push(&self, job: Job) {
+        match self {
+            CallbackExecutor::Threads => pool::push(job),
+            CallbackExecutor::Dispatch(queue) => queue.push(job),
+            CallbackExecutor::Own(thread) => thread.push(job),
+        }
+    }
+
+    /// As [`push`](Self::push), for the report of a loss, which does not wait for the library's threads to work off a burst.
+    pub(crate) fn push_urgent(&self, job: Job) {
+        match self {
+            CallbackExecutor::Threads => pool::push_urgent(job),
+            CallbackExecutor::Dispatch(_) | CallbackExecutor::Own(_) => self.push(job),
+        }
+    }
+
+    /// As [`push`](Self::push), for the last action of a job that runs there. The library's threads run the new job on
+    /// the same thread.
+    pub(crate) fn push_next(&self, job: Job) {
+        match self {
+            CallbackExecutor::Threads => pool::push_next(job),
+            CallbackExecutor::Dispatch(_) | CallbackExecutor::Own(_) => self.push(job),
+        }
+    }
+
+    /// Whether this thread may wait for a callback that runs there. A callback may not, because it could wait for
+    /// itself, or for a callback that waits for it. The work of a run may: it can last for hours, and the callback may
+    /// use its local variables. But it may not wait for other work.
+    fn may_be_waited_for(&self) -> bool {
+        match CONTEXT.get() {
+            CallbackContext::Nothing => true,
+            CallbackContext::Work => !matches!(self, CallbackExecutor::Own(_)),
+            CallbackContext::Callback => false,
+        }
+    }
+}
+
+/// The kind of application code that this thread is running, called by the library.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum CallbackContext {
+    /// None.
+    Nothing,
+    /// The work of a run, on its own thread.
+    Work,
+    /// A callback, or `user_free`.
+    Callback,
+}
+
+thread_local! {
+    static CONTEXT: Cell<CallbackContext> = const { Cell::new(CallbackContext::Nothing) };
+}
+
+impl CallbackContext {
+    /// Sets the context of this thread until the result is dropped.
+    fn enter(self) -> Entered {
+        Entered(CONTEXT.replace(self))
+    }
+}
+
+/// Restores the previous context.
+struct Entered(CallbackContext);
+
+impl Drop for Entered {
+    fn drop(&mut self) {
+        CONTEXT.set(self.0);
+    }
+}
+
+/// Whether this thread is inside a callback or the work of a run.
+pub(crate) fn is_inside() -> bool {
+    CONTEXT.get() != CallbackContext::Nothing
+}
+
+/// Runs a job in its context, so that a call that would wait for itself can be refused. Catches panics of the library.
+fn run(context: CallbackContext, job: Job) {
+    let _entered = context.enter();
+    happens_after(&CALLS);
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(job)) {
+        let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
+        tracing::error!(text, "caught a panic around a callback: please report it");
+    }
+}

@@ -1,0 +1,231 @@
+//! A subscription: its callbacks run one at a time, any thread can cancel it, and it ends once.
+//!
+//! Its [`Handler`] owns the callback and its `user_data`. While the handler runs, it is taken out of the state, so that
+//! cancelling never waits for it. When the subscription has ended, the handler is dropped, which runs `user_free`.
+
+use std::cell::Cell;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use gocore_etcd_core::bridge::{CancelToken, Generation, Limit, failed, guarded, happens_after, happens_before};
+use gocore_etcd_core::{ErrorKind, Result};
+
+use super::{CallbackContext, CallbackExecutor};
+use crate::common::entry_point::panic_for_a_test;
+
+/// Runs the callback of a subscription.
+pub(crate) trait Handler: Send {
+    /// Takes the next event and calls back with it. Taking it may need a while, so the callback must not begin if
+    /// `cancelled` has been cancelled by then.
+    fn call(&mut self, cancelled: &CancelToken) -> After;
+}
+
+/// What follows after a callback.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum After {
+    /// Another call: there are more events.
+    More,
+    /// Nothing, until [`Events::wake`].
+    Idle,
+    /// The end of the subscription.
+    Over,
+}
+
+pub(crate) struct Events {
+    executor: CallbackExecutor,
+    state: Mutex<State>,
+    changed: Condvar,
+    /// Cancelled when no further callback may begin, for whatever reason. Ends the task that waits for events.
+    cancelled: CancelToken,
+    born: Generation,
+}
+
+struct State {
+    /// None while it runs, and after the subscription has ended.
+    handler: Option<Box<dyn Handler>>,
+    /// Whether a thread runs the handler or its `user_free`.
+    running: bool,
+    /// Whether a job that runs the handler is queued.
+    scheduled: bool,
+    /// Whether [`Events::wake`] was called since the last callback began.
+    woken: bool,
+    cancelled: bool,
+    /// Whether its events may report a loss.
+    is_urgent: bool,
+    /// `user_free` has returned.
+    over: bool,
+}
+
+thread_local! {
+    /// The subscription whose callback runs on this thread.
+    static CURRENT: Cell<Option<Arc<Events>>> = const { Cell::new(None) };
+}
+
+/// Cancels the subscription whose callback runs on this thread. Returns false if there is none.
+pub(crate) fn cancel_current() -> bool {
+    let current = CURRENT.take();
+    CURRENT.set(current.clone());
+    // After a fork in the callback, the subscription belongs to the parent.
+    let own = current.as_ref().filter(|events| events.born.is_current());
+    own.inspect(|events| events.cancel()).is_some()
+}
+
+impl Events {
+    pub(crate) fn new(executor: CallbackExecutor, handler: impl Handler + 'static) -> Arc<Self> {
+        let state = State {
+            handler: Some(Box::new(handler)),
+            running: false,
+            scheduled: false,
+            woken: false,
+            cancelled: false,
+            is_urgent: false,
+            over: false,
+        };
+        let (changed, cancelled, born) = (Condvar::new(), CancelToken::new(), Generation::current());
+        Arc::new(Self { executor, state: Mutex::new(state), changed, cancelled, born })
+    }
+
+    /// Cancelled when the subscription is cancelled or has ended.
+    pub(crate) fn cancelled(&self) -> &CancelToken {
+        &self.cancelled
+    }
+
+    /// Lets its callbacks run before others that are queued, because they report losses.
+    pub(crate) fn make_urgent(&self) {
+        self.lock().is_urgent = true;
+    }
+
+    /// Schedules a call of the handler, because there is an event.
+    pub(crate) fn wake(self: &Arc<Self>) {
+        let mut state = self.lock();
+        state.woken = true;
+        self.schedule(state);
+    }
+
+    /// Cancels the subscription: no further callback begins, and one that is running may finish. Never waits.
+    pub(crate) fn cancel(self: &Arc<Self>) {
+        let mut state = self.lock();
+        state.cancelled = true;
+        // `user_free` is the application's code. It must not run inside a call that promises not to wait.
+        self.schedule(state);
+        self.cancelled.cancel();
+    }
+
+    /// Cancels the subscription and waits until the running callback has returned and `user_free` has run.
+    ///
+    /// # Errors
+    /// WrongContext where it could wait for itself, or for a callback that waits for it. DeadlineExceeded.
+    pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, limit: Limit) -> Result<()> {
+        if !self.executor.may_be_waited_for() {
+            return Err(failed(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
+        }
+        self.cancel();
+        let deadline = match limit {
+            Limit::After(duration) => Instant::now().checked_add(duration),
+            Limit::Default | Limit::Never => None,
+        };
+        let mut state = self.lock();
+        loop {
+            // No thread runs the handler, so the subscription can end here, without waiting for a thread or for the
+            // application to dispatch.
+            if !state.running && state.handler.is_some() {
+                state = self.end(state);
+            }
+            if state.over {
+                happens_after(&**self);
+                return Ok(());
+            }
+            state = match deadline {
+                None => self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
+                Some(at) => {
+                    let left = at.saturating_duration_since(Instant::now());
+                    if left.is_zero() {
+                        return Err(failed(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
+                    }
+                    self.changed.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0
+                }
+            };
+        }
+    }
+
+    fn schedule(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
+        if state.scheduled || state.over {
+            return;
+        }
+        state.scheduled = true;
+        let is_urgent = state.is_urgent && !state.cancelled;
+        // Unlock first: the thread that this wakes needs the lock at once.
+        drop(state);
+        let events = self.clone();
+        let job = Box::new(move || events.run());
+        if is_urgent { self.executor.push_urgent(job) } else { self.executor.push(job) }
+    }
+
+    /// Runs one callback, or ends the subscription.
+    fn run(self: Arc<Self>) {
+        let mut state = self.lock();
+        if state.cancelled {
+            drop(self.end(state));
+            return;
+        }
+        // Another thread has ended the subscription.
+        let Some(mut handler) = state.handler.take() else { return };
+        state.running = true;
+        state.woken = false;
+        drop(state);
+        // A bug of the library around the callback ends the subscription. Otherwise a thread that waits for its end
+        // would wait forever.
+        let outer = CURRENT.replace(Some(self.clone()));
+        happens_after(&*self);
+        let called = guarded("subscription", || {
+            panic_for_a_test("subscription", "callback");
+            Ok(handler.call(&self.cancelled))
+        });
+        happens_before(&*self);
+        CURRENT.set(outer);
+        let after = called.unwrap_or(After::Over);
+        if !self.born.is_current() {
+            // The callback forked, and this is the child: everything here belongs to the parent.
+            return std::mem::forget(handler);
+        }
+
+        let mut state = self.lock();
+        state.running = false;
+        state.handler = Some(handler);
+        if state.cancelled || after == After::Over {
+            state.cancelled = true;
+            drop(self.end(state));
+            return;
+        }
+        state.scheduled = false;
+        if after == After::More || state.woken {
+            state.scheduled = true;
+            let events = self.clone();
+            let job = Box::new(move || events.run());
+            if state.is_urgent { self.executor.push_urgent(job) } else { self.executor.push_next(job) }
+        }
+    }
+
+    /// Runs `user_free`, once.
+    fn end<'a>(&'a self, mut state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
+        let Some(handler) = state.handler.take() else { return state };
+        state.running = true;
+        drop(state);
+        self.cancelled.cancel();
+        // Whichever thread this is, `user_free` may not wait for anything that ends only after it.
+        let freeing = CallbackContext::Callback.enter();
+        happens_after(self);
+        drop(handler);
+        happens_before(self);
+        drop(freeing);
+        let mut state = self.lock();
+        state.running = false;
+        state.over = true;
+        self.changed.notify_all();
+        state
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,76 @@
+//! What is held until it is released: locks, leaderships, leases, runs of jobs, candidacies, registrations and published
+//! keys.
+//!
+//! - `loss`: locks, leaderships and leases can be lost
+//! - `owned`: locks and leaderships have one owner at a time
+//! - `state`: registrations and published keys are restored instead, and report their state
+
+pub mod loss;
+pub mod owned;
+pub mod state;
+
+use std::sync::Arc;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{CancelToken, Limit, Runtime};
+
+use crate::common::args::limit;
+use crate::common::callback::completion::Ready;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::OK;
+use crate::common::entry_point::given_up;
+use crate::common::error::gocore_etcd_status;
+use crate::common::request::{AsGiven, Request};
+
+/// What calls share with the handle. Only short calls keep it, so that freeing the handle soon releases what is held.
+pub(crate) struct HeldShared<T> {
+    /// Shared because a candidacy keeps its leadership too.
+    pub(crate) held: Arc<T>,
+    pub(crate) client: Arc<ClientShared>,
+}
+
+/// Runs `change`, which changes the owner's own `key` in etcd, such as a release or a proclamation.
+pub(crate) fn change(
+    op: &'static str,
+    client: &ClientShared,
+    key: &str,
+    timeout_ms: i64,
+    change: impl Future<Output = Result<()>> + Send + 'static,
+) -> Result<gocore_etcd_status> {
+    let limit = limit(op, timeout_ms)?;
+    client.wait(op, limit, change).map_err(|error| given_up(error, limit, key))?;
+    Ok(OK)
+}
+
+/// Work whose beginning runs during the call.
+pub(crate) struct BeginsNow {
+    /// None if the system provides no thread. The work then begins later.
+    runtime: Option<Runtime>,
+    work: Request<()>,
+}
+
+impl IntoFuture for BeginsNow {
+    type Output = Result<()>;
+    type IntoFuture = Request<()>;
+
+    fn into_future(self) -> Request<()> {
+        match self.runtime {
+            Some(runtime) => Box::pin(runtime.begin(self.work)),
+            None => self.work,
+        }
+    }
+}
+
+/// As [`change`], for a call that does not block. When the call returns, a release has begun: it is no longer held.
+pub(crate) fn change_async(
+    op: &'static str,
+    client: &Arc<ClientShared>,
+    key: &str,
+    limit: Limit,
+    change: impl Future<Output = Result<()>> + Send + 'static,
+) -> Ready<ClientShared, BeginsNow, AsGiven<()>> {
+    // A release continues while the client closes.
+    let work = BeginsNow { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_over(op, change)) };
+    let (owner, limits, key) = (client.clone(), (limit, CancelToken::new()), key.to_owned());
+    Ready { owner, limits, key, writes: true, work, make: |(), _| () }
+}

@@ -1,0 +1,101 @@
+//! Losses
+//!
+//! Locks, leaderships and leases are held until they are released or lost. This section has the reasons for a loss, and
+//! the callback that reports one.
+
+use std::ffi::c_void;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::ForkGuarded;
+use gocore_etcd_core::{ErrorKind, Leadership, Lease, Lock, LossReason, Result};
+
+use super::HeldShared;
+use crate::common::args::limit;
+use crate::common::callback::loss;
+use crate::common::callback::user_data::UserData;
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::entry_point::{OK, wait};
+use crate::common::error::gocore_etcd_status;
+use crate::common::out::Out;
+use crate::common::subscription::gocore_etcd_subscription;
+
+/// etcd did not confirm a renewal within the TTL: it could not be reached, or this process was suspended.
+pub const GOCORE_ETCD_LOSS_EXPIRED: i32 = 1;
+/// Its key or lease ended in etcd before the TTL had passed: it was deleted or revoked, or is missing after a restore
+/// from a backup.
+pub const GOCORE_ETCD_LOSS_DELETED: i32 = 2;
+/// The client was closed.
+pub const GOCORE_ETCD_LOSS_CLOSED: i32 = 3;
+
+/// Runs when a lock, a leadership or a lease was lost.
+pub type gocore_etcd_lost_callback = Option<extern "C" fn(user_data: *mut c_void)>;
+
+/// The number of a reason. 0 if there is none.
+fn number(reason: Option<LossReason>) -> i32 {
+    match reason {
+        None => 0,
+        Some(LossReason::Expired) => GOCORE_ETCD_LOSS_EXPIRED,
+        Some(LossReason::Closed) => GOCORE_ETCD_LOSS_CLOSED,
+        Some(_) => GOCORE_ETCD_LOSS_DELETED,
+    }
+}
+
+/// Something that can be lost: a lock, a leadership or a lease.
+pub(crate) trait Losable: Send + Sync + 'static {
+    /// Completes when it is no longer held: with true if it was lost, with false if it was released.
+    fn loss(&self) -> impl Future<Output = bool> + Send + 'static;
+    fn loss_reason(&self) -> Option<LossReason>;
+}
+
+macro_rules! losable {
+    ($($held:ident),*) => {$(
+        impl Losable for $held {
+            fn loss(&self) -> impl Future<Output = bool> + Send + 'static {
+                self.loss()
+            }
+            fn loss_reason(&self) -> Option<LossReason> {
+                self.loss_reason()
+            }
+        }
+    )*};
+}
+
+losable!(Lock, Leadership, Lease);
+
+/// Waits until it is no longer held. If it is still held at the time limit, that is a status, not an error.
+pub(crate) fn wait_lost<T: Losable>(
+    op: &'static str,
+    shared: Arc<HeldShared<T>>,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+) -> Result<gocore_etcd_status> {
+    let limit = limit(op, timeout_ms)?;
+    let cancel = cancel_token(op, cancel)?;
+    let (loss, client) = (shared.held.loss(), shared.client.clone());
+    // Released first, so that waiting does not keep it held.
+    drop(shared);
+    let waited = wait(&client.runtime(op)?, op, limit, cancel, async move {
+        loss.await;
+        Ok(OK)
+    });
+    match waited {
+        Err(error) if error.kind() == ErrorKind::DeadlineExceeded => Ok(error.kind().into()),
+        other => other,
+    }
+}
+
+/// The number of the reason for the loss. 0 if there is none, and in a forked child.
+pub(crate) fn loss_reason<T: Losable>(op: &'static str, shared: &ForkGuarded<Arc<HeldShared<T>>>) -> i32 {
+    shared.get(op).map_or(0, |shared| number(shared.held.loss_reason()))
+}
+
+/// Subscribes `callback` to the loss.
+pub(crate) fn on_lost<T: Losable>(
+    op: &'static str,
+    shared: &HeldShared<T>,
+    callback: extern "C" fn(*mut c_void),
+    user: UserData,
+    out: Out<gocore_etcd_subscription>,
+) -> Result<()> {
+    loss::subscribe(op, &shared.client, out, shared.held.loss(), callback, user)
+}

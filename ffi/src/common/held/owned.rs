@@ -1,0 +1,136 @@
+//! What locks and leaderships have in common: one owner at a time, a key and a fencing token. Their handles are defined
+//! here because a transaction takes them as guards.
+
+use std::ffi::CString;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, failed};
+use gocore_etcd_core::{ErrorKind, Leadership, Lock, PutOptions, Result};
+
+use super::HeldShared;
+use super::loss::Losable;
+use crate::common::args::{Handle, flag, must_be_zero};
+use crate::common::client_shared::ClientShared;
+use crate::common::request::Request;
+
+/// What has one owner at a time: a lock or a leadership.
+pub(crate) trait Owned: Losable {
+    fn key(&self) -> &str;
+    fn token(&self) -> i64;
+    fn is_held(&self) -> bool;
+    fn remaining(&self) -> std::time::Duration;
+    fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send;
+}
+
+macro_rules! owned {
+    ($($held:ident: $is_held:ident),*) => {$(
+        impl Owned for $held {
+            fn key(&self) -> &str {
+                self.key()
+            }
+            fn token(&self) -> i64 {
+                self.token()
+            }
+            fn is_held(&self) -> bool {
+                self.$is_held()
+            }
+            fn remaining(&self) -> std::time::Duration {
+                self.remaining()
+            }
+            fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send {
+                self.put_with(key, value, options)
+            }
+        }
+    )*};
+}
+
+owned!(Lock: is_held, Leadership: is_leader);
+
+/// The content of the handle of a lock or a leadership. The key and the token are copies, so that they can be read in a
+/// forked child too.
+pub(crate) struct OwnedHandle<T> {
+    pub(crate) shared: ForkGuarded<Arc<HeldShared<T>>>,
+    pub(crate) key: CString,
+    pub(crate) token: i64,
+}
+
+impl<T: Owned> OwnedHandle<T> {
+    pub(crate) fn new(held: Arc<T>, client: Arc<ClientShared>) -> Self {
+        // Cannot fail: the core refuses names with NUL.
+        let key = CString::new(held.key()).unwrap_or_default();
+        let token = held.token();
+        Self { shared: ForkGuarded::new(Arc::new(HeldShared { held, client })), key, token }
+    }
+
+    /// False in a forked child.
+    pub(crate) fn is_held(&self, op: &'static str) -> bool {
+        self.shared.get(op).is_ok_and(|shared| shared.held.is_held())
+    }
+
+    /// In milliseconds, rounded down. 0 in a forked child.
+    pub(crate) fn remaining(&self, op: &'static str) -> i64 {
+        self.shared.get(op).map_or(0, |shared| i64::try_from(shared.held.remaining().as_millis()).unwrap_or(i64::MAX))
+    }
+}
+
+/// A held lock. It lives until it is unlocked, freed or lost; the time limit of the call that acquired it does not
+/// matter.
+///
+/// Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_lock(pub(crate) OwnedHandle<Lock>);
+
+impl Handle for gocore_etcd_lock {
+    type Shared = HeldShared<Lock>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Lock>>> {
+        &self.0.shared
+    }
+}
+
+impl gocore_etcd_lock {
+    pub(crate) fn new(lock: Lock, client: Arc<ClientShared>) -> Self {
+        Self::sharing(Arc::new(lock), client)
+    }
+
+    /// A handle of a lock that a run holds too.
+    pub(crate) fn sharing(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
+        Self(OwnedHandle::new(lock, client))
+    }
+}
+
+/// A leadership. It lives until it is resigned, freed or lost; the time limit of the call that won it does not matter.
+///
+/// Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_leadership(pub(crate) OwnedHandle<Leadership>);
+
+impl Handle for gocore_etcd_leadership {
+    type Shared = HeldShared<Leadership>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Leadership>>> {
+        &self.0.shared
+    }
+}
+
+impl gocore_etcd_leadership {
+    pub(crate) fn new(leadership: impl Into<Arc<Leadership>>, client: Arc<ClientShared>) -> Self {
+        Self(OwnedHandle::new(leadership.into(), client))
+    }
+}
+
+/// The future that acquires a lock or a leadership: it waits for other owners, or with `once` tries only once.
+pub(crate) fn acquisition<T: 'static>(
+    op: &'static str,
+    once: bool,
+    waiting: impl Future<Output = Result<T>> + Send + 'static,
+    trying: impl Future<Output = Result<Option<T>>> + Send + 'static,
+) -> Request<T> {
+    if !once {
+        return Box::pin(waiting);
+    }
+    let taken = move || failed(ErrorKind::DeadlineExceeded, op, "somebody else has it");
+    Box::pin(async move { trying.await?.ok_or_else(taken) })
+}
+
+/// Reads the fields after the TTL, which the options of locks and elections share.
+pub(crate) fn read_once(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
+    must_be_zero(op, "options.reserved", reserved)?;
+    flag(op, "options.once", once)
+}

@@ -1,0 +1,170 @@
+//! Log
+//!
+//! Records about what the library does in the background: connections, endpoints that fail and recover, retries, lost
+//! sessions, resumed watches. They never contain secrets. Only subscribers receive them: the library writes to no file
+//! and no terminal (except for the panic message of a bug).
+
+use std::ffi::{CString, c_char, c_void};
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, guarded, invalid};
+
+use crate::common::args::{choice, getter, lossy_text};
+use crate::common::callback::user_data::UserData;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::{After, Events, Handler};
+use crate::common::executor::{CallbackExecutor, Member};
+use crate::common::out::Out;
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+
+/// A failure that needs attention.
+pub const GOCORE_ETCD_LOG_ERROR: i32 = 1;
+/// A problem that the library works around.
+pub const GOCORE_ETCD_LOG_WARN: i32 = 2;
+/// Normal events that an operator wants to know.
+pub const GOCORE_ETCD_LOG_INFO: i32 = 3;
+/// Details for finding the cause of a problem.
+pub const GOCORE_ETCD_LOG_DEBUG: i32 = 4;
+
+const LEVELS: [(i32, LogLevel); 4] = [
+    (GOCORE_ETCD_LOG_ERROR, LogLevel::Error),
+    (GOCORE_ETCD_LOG_WARN, LogLevel::Warn),
+    (GOCORE_ETCD_LOG_INFO, LogLevel::Info),
+    (GOCORE_ETCD_LOG_DEBUG, LogLevel::Debug),
+];
+
+/// A log record.
+///
+/// Ownership: borrowed for the callback that receives it. Threads: any.
+pub struct gocore_etcd_log_record {
+    level: i32,
+    target: CString,
+    message: CString,
+    dropped: u64,
+}
+
+/// Receives the log records, in order.
+pub type gocore_etcd_log_callback =
+    Option<extern "C" fn(user_data: *mut c_void, record: *const gocore_etcd_log_record)>;
+
+/// Subscribes `callback` to the log records from now on, up to `level` (GOCORE_ETCD_LOG_ERROR, _WARN, _INFO or _DEBUG).
+/// `*subscription` is the subscription. There may be any number of subscriptions.
+///
+/// At most 1,024 records are kept for a slow callback. Then the oldest are dropped, and the next record has their
+/// number. A callback that calls the library may receive records about its own calls.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. The callback runs on a thread of the library, also if the clients dispatch their
+/// callbacks. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+/// callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_subscribe(
+    level: i32,
+    callback: gocore_etcd_log_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "log.subscribe";
+    // Dropped after any failure below, which runs `user_free`.
+    let user = UserData::new(user_data, user_free);
+    enter(op, err, move || {
+        let out = Out::new(op, "subscription", subscription)?;
+        let level = choice(op, "level", level, &LEVELS)?;
+        let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
+        let member = Member::join(op)?;
+        let log = Log::new(level);
+        let events = Events::new(CallbackExecutor::Threads, Sink { callback, user, log: log.clone(), _member: member });
+        out.give(events.clone().into());
+        log.listen(move || events.wake());
+        Ok(OK)
+    })
+}
+
+/// Writes a record to this log. Returns whether anybody subscribes to this level, so that the caller can report it
+/// elsewhere if nobody does. For layers on top of this library: the C++ classes use it to report what a handler threw.
+///
+/// `level`: one of GOCORE_ETCD_LOG_…. `message`: bytes that are not UTF-8 are replaced. If `message` is NULL or `level`
+/// is invalid, nothing is written and the result is false.
+///
+/// Ownership: `message` is only read during the call. Threads: any; never waits. Errors: none; false in a forked child.
+/// Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> bool {
+    const TARGET: &str = "gocore_etcd::host";
+    let written = guarded("log.write", || {
+        let message = lossy_text("log.write", "message", message)?;
+        let level = choice("log.write", "level", level, &LEVELS)?;
+        match level {
+            LogLevel::Error => tracing::error!(target: TARGET, "{message}"),
+            LogLevel::Warn => tracing::warn!(target: TARGET, "{message}"),
+            LogLevel::Info => tracing::info!(target: TARGET, "{message}"),
+            LogLevel::Debug => tracing::debug!(target: TARGET, "{message}"),
+        }
+        Ok(Log::is_heard(level))
+    });
+    written.unwrap_or(false)
+}
+
+/// The level: one of GOCORE_ETCD_LOG_….
+///
+/// Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_record_level(record: *const gocore_etcd_log_record) -> i32 {
+    getter(record, 0, |record| record.level)
+}
+
+/// The part of the library that wrote the record.
+///
+/// Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_record_target(record: *const gocore_etcd_log_record) -> *const c_char {
+    getter(record, std::ptr::null(), |record| record.target.as_ptr())
+}
+
+/// The message: a sentence, followed by its details as "name=value".
+///
+/// Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_record_message(record: *const gocore_etcd_log_record) -> *const c_char {
+    getter(record, std::ptr::null(), |record| record.message.as_ptr())
+}
+
+/// How many records were dropped before this one, because the callback was too slow.
+///
+/// Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_log_record_dropped(record: *const gocore_etcd_log_record) -> u64 {
+    getter(record, 0, |record| record.dropped)
+}
+
+/// A subscription to the log.
+struct Sink {
+    callback: extern "C" fn(user_data: *mut c_void, record: *const gocore_etcd_log_record),
+    user: UserData,
+    log: Arc<Log>,
+    _member: Member,
+}
+
+impl Handler for Sink {
+    fn call(&mut self, cancelled: &CancelToken) -> After {
+        // One record at a time, so that cancelling takes effect between two callbacks.
+        let (taken, dropped) = self.log.take(1);
+        let Some(record) = taken.into_iter().next() else { return After::Idle };
+        if cancelled.is_cancelled() {
+            return After::Over;
+        }
+        (self.callback)(self.user.data(), &gocore_etcd_log_record::new(&record, dropped));
+        After::More
+    }
+}
+
+impl gocore_etcd_log_record {
+    fn new(record: &LogRecord, dropped: u64) -> Self {
+        let text = |text: &str| CString::new(text.replace('\0', "\\0")).unwrap_or_default();
+        let level = LEVELS.iter().find(|(_, level)| *level == record.level).map_or(0, |(number, _)| *number);
+        Self { level, target: text(record.target), message: text(&record.text), dropped }
+    }
+}

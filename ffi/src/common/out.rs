@@ -1,0 +1,122 @@
+//! Passes results to C, and frees them when C gives them back.
+
+use std::ffi::{CString, c_char};
+use std::ptr;
+use std::time::Duration;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::invalid;
+
+/// Where C wants a handle. Created before any argument is checked, so that the output is NULL after every failure.
+pub(crate) struct Out<T>(*mut *mut T);
+
+impl<T> Out<T> {
+    /// NULL is refused.
+    pub(crate) fn new(op: &'static str, argument: &str, place: *mut *mut T) -> Result<Self> {
+        Self::optional(place).ok_or_else(|| invalid(op, argument, "must not be NULL"))
+    }
+
+    /// NULL means that C does not want the value.
+    pub(crate) fn optional(place: *mut *mut T) -> Option<Self> {
+        if place.is_null() {
+            return None;
+        }
+        // SAFETY: by the header's conventions an output that is not NULL points to memory for a pointer.
+        unsafe { place.write(ptr::null_mut()) };
+        Some(Self(place))
+    }
+
+    /// Passes ownership of the value to C.
+    pub(crate) fn give(self, value: T) {
+        // SAFETY: as in `optional`. The memory stays valid during the call.
+        unsafe { self.0.write(given(value)) };
+    }
+}
+
+impl Out<c_char> {
+    /// Passes ownership of a text to C, which frees it with gocore_etcd_string_free.
+    pub(crate) fn give_text(self, text: CString) {
+        // SAFETY: as in `give`.
+        unsafe { self.0.write(text.into_raw()) };
+    }
+}
+
+/// UTF-8 text that C borrows. It ends with NUL and may also contain NUL, because other programs can write any text.
+pub(crate) struct Text(Vec<u8>);
+
+impl From<String> for Text {
+    fn from(text: String) -> Self {
+        let mut bytes = text.into_bytes();
+        bytes.reserve_exact(1);
+        bytes.push(0);
+        Self(bytes)
+    }
+}
+
+impl Text {
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        &self.0[..self.0.len() - 1]
+    }
+
+    /// The text. `*len` receives its length.
+    pub(crate) fn borrowed(&self, len: &Plain<usize>) -> *const c_char {
+        len.put(self.as_bytes().len());
+        self.0.as_ptr().cast()
+    }
+}
+
+/// Where C wants a plain value, or NULL if C does not want it. After a failure the output is the type's zero.
+pub(crate) struct Plain<T>(*mut T);
+
+impl<T: Default> Plain<T> {
+    pub(crate) fn new(place: *mut T) -> Self {
+        let plain = Self(place);
+        plain.put(T::default());
+        plain
+    }
+
+    pub(crate) fn put(&self, value: T) {
+        if !self.0.is_null() {
+            // SAFETY: by the header's conventions an output that is not NULL points to memory for its type.
+            unsafe { self.0.write(value) };
+        }
+    }
+}
+
+/// A new handle, which C must free.
+pub(crate) fn given<T>(value: T) -> *mut T {
+    Box::into_raw(Box::new(value))
+}
+
+/// Frees what `Out::give` passed to C. NULL is allowed.
+pub(crate) fn free<T>(value: *mut T) {
+    if value.is_null() {
+        return;
+    }
+    // A panic in a destructor would be a bug of the library, and must not end the application.
+    let freed = gocore_etcd_core::bridge::guarded("free", || {
+        // SAFETY: by the header's conventions it came from this library with this type, and is freed once.
+        drop(unsafe { Box::from_raw(value) });
+        Ok(())
+    });
+    drop(freed);
+}
+
+/// Frees what `Out::give_text` passed to C.
+pub(crate) fn free_text(text: *mut c_char) {
+    if !text.is_null() {
+        // SAFETY: by the header's conventions it came from `give_text`, and is freed once.
+        drop(unsafe { CString::from_raw(text) });
+    }
+}
+
+/// Returns the bytes and writes their length to `len`. For no bytes, the pointer is not NULL but must not be read.
+pub(crate) fn borrowed_bytes(bytes: &[u8], len: *mut usize) -> *const u8 {
+    Plain::new(len).put(bytes.len());
+    bytes.as_ptr()
+}
+
+/// Rounds up, so that only a duration of zero becomes 0.
+pub(crate) fn whole_milliseconds(duration: Duration) -> i64 {
+    i64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,30 @@
+//! A request to etcd whose arguments are checked, which a call can wait for or complete with a callback.
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{CancelToken, Limit, failed};
+use gocore_etcd_core::{ErrorKind, Result};
+
+use crate::common::callback::completion::Ready;
+use crate::common::client_shared::ClientShared;
+
+/// A request whose arguments are checked, ready to be sent. It ends itself at its time limit and then knows whether it
+/// may have been applied. Boxed at once, because every move of a large future copies it.
+pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
+
+/// For calls whose result the callback receives unchanged.
+pub(crate) type AsGiven<T> = fn(T, Arc<ClientShared>) -> T;
+
+/// A request for a call that does not block. The request has its own time limit, and its errors name the key.
+pub(crate) fn ready<T>(
+    op: &'static str,
+    client: Arc<ClientShared>,
+    work: Request<T>,
+) -> Result<Ready<ClientShared, Request<T>, AsGiven<T>>> {
+    if client.closing.is_cancelled() {
+        return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+    }
+    let limits = (Limit::Never, CancelToken::new());
+    Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: |given, _| given })
+}

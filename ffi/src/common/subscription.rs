@@ -1,0 +1,144 @@
+//! Subscriptions
+//!
+//! A function whose callback runs several times, or at some later time, returns a subscription. All subscriptions are
+//! cancelled with the functions in this section.
+
+use std::ffi::c_void;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, guarded};
+
+use crate::common::args::{Handle, getter, handle, limit, optional_handle};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::{self, Events};
+use crate::common::out;
+
+/// Gives `user_data` back, so that the application can free it. It runs exactly once: after the last callback has
+/// returned, or before a function returns that failed to start. May be NULL if there is nothing to free.
+pub type gocore_etcd_user_free = Option<extern "C" fn(user_data: *mut c_void)>;
+
+/// Receives the result of a call that does not block and returns nothing but success. With GOCORE_ETCD_STATUS_OK `err`
+/// is NULL; otherwise the callback owns it and must free it.
+pub type gocore_etcd_done_callback =
+    Option<extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, err: *mut gocore_etcd_error)>;
+
+/// A subscription to callbacks.
+///
+/// Ownership: freed with gocore_etcd_subscription_free, also inside its own callback. Threads: any.
+pub struct gocore_etcd_subscription {
+    events: ForkGuarded<Arc<Events>>,
+    is_current: Option<ForkGuarded<IsCurrent>>,
+}
+
+/// Whether the source receives changes as they happen.
+type IsCurrent = Box<dyn Fn() -> bool + Send + Sync>;
+
+impl From<Arc<Events>> for gocore_etcd_subscription {
+    fn from(events: Arc<Events>) -> Self {
+        Self { events: ForkGuarded::new(events), is_current: None }
+    }
+}
+
+impl gocore_etcd_subscription {
+    /// A subscription to a source that knows whether it is current.
+    pub(crate) fn observing(events: Arc<Events>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        Self { events: ForkGuarded::new(events), is_current: Some(ForkGuarded::new(Box::new(is_current))) }
+    }
+}
+
+impl Handle for gocore_etcd_subscription {
+    type Shared = Events;
+    fn shared(&self) -> &ForkGuarded<Arc<Events>> {
+        &self.events
+    }
+}
+
+/// Freeing the handle cancels the subscription. A forked child has nothing to cancel.
+impl Drop for gocore_etcd_subscription {
+    fn drop(&mut self) {
+        if let Ok(events) = self.events.get("subscription.free") {
+            events.cancel();
+        }
+    }
+}
+
+/// For a subscription to who leads (gocore_etcd_election_observe, gocore_etcd_leadership_observe): whether it receives
+/// changes as they happen. False before the first answer, and while etcd is unavailable or denies access; somebody else
+/// may lead by then. Changes that the callback has not received yet do not matter. False for every other subscription,
+/// and for one that has ended.
+///
+/// Ownership: borrows `subscription`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
+/// forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocore_etcd_subscription) -> bool {
+    let op = "subscription.is_current";
+    getter(subscription, false, |subscription| {
+        let (Ok(events), Some(is_current)) = (subscription.events.get(op), &subscription.is_current) else {
+            return false;
+        };
+        !events.cancelled().is_cancelled() && is_current.get(op).is_ok_and(|is_current| is_current())
+    })
+}
+
+/// Ends a subscription: no callback begins after this has returned. One that is running may finish. NULL is allowed.
+///
+/// Ownership: borrows `subscription`, which must still be freed. Threads: any, also inside its own callback; never
+/// waits. Errors: none; in a forked child it does nothing. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd_subscription) {
+    let op = "subscription.cancel";
+    let cancelled = guarded(op, || {
+        if let Some(events) = optional_handle(op, subscription)? {
+            events.cancel();
+        }
+        Ok(())
+    });
+    // In a forked child, the parent's subscription has no callbacks.
+    drop(cancelled);
+}
+
+/// Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may run
+/// before the application has stored the subscription, whose handle must still be freed.
+///
+/// Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the callback
+/// of a candidacy. Of a candidacy, only the callbacks end.
+///
+/// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
+    guarded("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
+}
+
+/// Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on
+/// this thread.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+///
+/// Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
+/// a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
+/// where it does nothing (use gocore_etcd_subscription_cancel); DEADLINE_EXCEEDED if a callback still runs, but the
+/// subscription is cancelled. The work of gocore_etcd_election_run does not count as a callback here: it may wait for
+/// subscriptions, but not for a run, which is WRONG_CONTEXT. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_subscription_cancel_wait(
+    subscription: *mut gocore_etcd_subscription,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "subscription.cancel_wait";
+    enter(op, err, || {
+        let events = handle(op, "subscription", subscription)?;
+        let limit = limit(op, timeout_ms)?;
+        events.cancel_wait(op, limit).map(|()| OK)
+    })
+}
+
+/// Ends a subscription as gocore_etcd_subscription_cancel does, and frees its handle. NULL is allowed.
+///
+/// Ownership: takes `subscription`; `user_data` is given back once no callback runs. Threads: any, also inside its own
+/// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_subscription_free(subscription: *mut gocore_etcd_subscription) {
+    out::free(subscription);
+}

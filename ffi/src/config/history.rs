@@ -1,0 +1,282 @@
+//! Configuration documents: history
+//!
+//! A source in etcd with the option `history` records a version with each save that changes something: the time, the user,
+//! the host, and a copy of the stored bytes, in the same revision. What programs without the option have written in between
+//! is recorded by the next such save, as changed by others. A user who may not write the history saves without it, and a
+//! warning names the missing permission. The functions here work with any source in etcd.
+
+use std::ffi::{c_char, c_void};
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{CancelToken, Limit};
+use gocore_etcd_core::{Document, EtcdSource, Result, Source};
+
+use crate::common::args::{handle, limit};
+use crate::common::background::Background;
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{Out, Plain};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+use crate::config::source::callbacks::{gocore_etcd_config_load_callback, gocore_etcd_config_save_callback};
+use crate::config::source::{SaveOptions, gocore_etcd_config_save_options, gocore_etcd_config_source};
+use crate::config::version::gocore_etcd_config_history;
+
+/// In place of a version: the document before the last change, also if that change was not recorded.
+pub const GOCORE_ETCD_PREVIOUS_VERSION: i64 = -1;
+
+/// Receives the result of gocore_etcd_config_source_history_async. With GOCORE_ETCD_STATUS_OK `history` is the list and
+/// `err` is NULL. Otherwise `history` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_config_history_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        history: *mut gocore_etcd_config_history,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// A call on a source in etcd, which ends its requests itself.
+struct Call<W> {
+    background: Arc<Background>,
+    key: String,
+    work: W,
+}
+
+impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> {
+    fn new(
+        op: &'static str,
+        source: *mut gocore_etcd_config_source,
+        timeout_ms: i64,
+        work: impl FnOnce(EtcdSource) -> W,
+    ) -> Result<Self> {
+        let source = handle(op, "source", source)?;
+        let in_etcd = source.in_etcd(op, limit(op, timeout_ms)?)?;
+        Ok(Self { background: source.background.clone(), key: in_etcd.name().to_owned(), work: work(in_etcd) })
+    }
+
+    fn wait(self, op: &'static str, writes: bool) -> Result<T> {
+        let result = self.background.wait(op, Limit::Never, self.work);
+        result.map_err(|error| if writes { given_up(error, Limit::Never, &self.key) } else { error })
+    }
+
+    fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, Make<T, H>> {
+        let Self { background: owner, key, work } = self;
+        Ready { owner, limits: (Limit::Never, CancelToken::new()), key, writes, work, make: |made, _| made.into() }
+    }
+}
+
+/// Turns the result of a call into its handle.
+type Make<T, H> = fn(T, Arc<Background>) -> H;
+
+fn chosen(version: i64) -> Option<i64> {
+    (version != GOCORE_ETCD_PREVIOUS_VERSION).then_some(version)
+}
+
+async fn roll_back(source: EtcdSource, version: i64, options: SaveOptions) -> Result<i64> {
+    let source = source.with_message(&options.message);
+    match options.if_revision {
+        Some(revision) => source.rollback_if(chosen(version), revision).await,
+        None => source.rollback(chosen(version)).await,
+    }
+}
+
+/// Lists the recorded versions. `*history` is the list, the oldest first.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no copies.
+///
+/// Ownership: the caller frees `*history` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a
+/// file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_history(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    history: *mut *mut gocore_etcd_config_history,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.history";
+    enter(op, err, || {
+        let out = Out::new(op, "history", history)?;
+        out.give(Call::new(op, source, timeout_ms, async |source| source.history().await)?.wait(op, false)?.into());
+        Ok(OK)
+    })
+}
+
+/// Reads the document of a `version`, or of GOCORE_ETCD_PREVIOUS_VERSION. `*json` is the document.
+///
+/// `timeout_ms`: 0 is the client's request timeout for each request. Cost: two requests for a version.
+///
+/// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
+/// INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged or
+/// has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+/// PERMISSION_DENIED; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_load_version(
+    source: *mut gocore_etcd_config_source,
+    version: i64,
+    timeout_ms: i64,
+    json: *mut *mut c_char,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.load_version";
+    enter(op, err, || {
+        let out = Out::new(op, "json", json)?;
+        let call =
+            Call::new(op, source, timeout_ms, |source| async move { source.load_version(chosen(version)).await })?;
+        out.give_text(crate::config::source::json(&call.wait(op, false)?));
+        Ok(OK)
+    })
+}
+
+/// Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change. It
+/// is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
+/// (which may be NULL) is the revision of the save.
+///
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request. Cost: four requests for a
+/// version.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is
+/// unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if somebody else saves during the call, or
+/// the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+/// unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED; CLOSED.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_rollback(
+    source: *mut gocore_etcd_config_source,
+    version: i64,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.rollback";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        let options = SaveOptions::read(op, options)?;
+        out.put(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.wait(op, true)?);
+        Ok(OK)
+    })
+}
+
+/// Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd itself
+/// keeps deleted values until its next compaction.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file;
+/// UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_forget_history(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.forget_history";
+    enter(op, err, || {
+        Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.wait(op, true)?;
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_config_source_history, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_history. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_history_async(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_history_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.history_async", callback, (user_data, user_free), err, |op| {
+        Ok(Call::new(op, source, timeout_ms, async |source| source.history().await)?
+            .ready::<gocore_etcd_config_history>(false))
+    })
+}
+
+/// As gocore_etcd_config_source_load_version, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_load_version. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_load_version_async(
+    source: *mut gocore_etcd_config_source,
+    version: i64,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_load_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.load_version_async", callback, (user_data, user_free), err, |op| {
+        let call =
+            Call::new(op, source, timeout_ms, |source| async move { source.load_version(chosen(version)).await })?;
+        Ok(call.ready::<Document>(false))
+    })
+}
+
+/// As gocore_etcd_config_source_rollback, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_rollback. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_rollback_async(
+    source: *mut gocore_etcd_config_source,
+    version: i64,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_save_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.rollback_async", callback, (user_data, user_free), err, |op| {
+        let options = SaveOptions::read(op, options)?;
+        Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.ready::<i64>(true))
+    })
+}
+
+/// As gocore_etcd_config_source_forget_history, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_forget_history. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_forget_history_async(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.forget_history_async", callback, (user_data, user_free), err, |op| {
+        Ok(Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.ready::<()>(true))
+    })
+}

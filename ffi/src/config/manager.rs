@@ -1,0 +1,392 @@
+//! Configuration manager
+//!
+//! The configuration of a program. By default it is stored in a YAML file; it can also be stored in etcd, and overlays
+//! can be merged on top of this base. Each setting has its value from the first of these that contains one: overrides,
+//! flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
+//! sources.
+//!
+//! A configuration that cannot be read, or that the program's validator refuses, never replaces the one in force.
+//!
+//! If sources of a manager are in etcd, its callbacks run where those of the first such source's client run, and end
+//! when that client is closed. Without any client they run on threads of the library.
+
+pub mod callbacks;
+mod changer;
+pub mod flags;
+mod managed;
+mod settings;
+pub mod snapshot;
+
+use std::ffi::{CStr, c_char, c_void};
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, guarded, invalid};
+use gocore_etcd_core::config::engine::Engine;
+use gocore_etcd_core::{Document, ErrorKind, Result};
+
+pub(crate) use self::changer::{Changer, Done};
+use self::managed::Validator;
+pub(crate) use self::managed::{Managed, ManagerShared};
+use crate::common::args::{Handle, Input, getter, handle, limit, optional_handle};
+use crate::common::background::{Background, Running};
+use crate::common::callback::user_data::UserData;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::CallbackExecutor;
+use crate::common::out::{self, Out};
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::config::source::{document, gocore_etcd_config_source, json};
+
+/// A configuration as C receives it.
+pub(crate) type Json = Arc<CStr>;
+
+/// The settings of a manager.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_config_manager_settings {
+    /// Set by GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT.
+    pub struct_size: usize,
+    /// The name of the file, which is also the start of the names of environment variables. NULL: "config".
+    pub name: *const c_char,
+    /// The directory of the file `name`.yaml. NULL: the current directory.
+    pub path: *const c_char,
+    /// The base, where the configuration is stored. NULL: the file.
+    pub source: *const gocore_etcd_config_source,
+    /// Sources whose values are merged on top of the base. The last one takes precedence. The manager never writes to
+    /// them.
+    pub overlays: *const *const gocore_etcd_config_source,
+    /// How many there are.
+    pub overlays_len: usize,
+    /// The defaults, as JSON text. They apply to settings that have no other value, and are saved if nothing is stored
+    /// yet. Only settings with a default can be changed by environment variables. NULL: none.
+    pub defaults: *const c_char,
+    /// Values that take precedence over all others, such as those of command-line options, as JSON text. They are never
+    /// written. NULL: none.
+    pub overrides: *const c_char,
+    /// 1: use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing". An empty
+    /// variable counts as unset. Lists and maps are written in YAML: [a, b]. Each read reads the variables again. 0:
+    /// ignore them.
+    pub environment: i32,
+    /// Must be zero.
+    pub reserved: i32,
+    /// Uses environment variables whose names start with this text instead of the name, for example if Kubernetes has a
+    /// service with the name of the configuration, for which it sets variables such as BILLING_PORT. NULL: the name.
+    pub environment_prefix: *const c_char,
+    /// 0: the defaults are saved if nothing is stored yet. -1: they are not.
+    pub save_defaults: i32,
+    /// Must be zero.
+    pub reserved_2: i32,
+    /// 1: the defaults count as a type. A value of another kind than its default, such as "80a" for 80, is refused, and
+    /// writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
+    /// a number is refused, and a warning names other values of another kind.
+    pub strict: i32,
+    /// 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted last.
+    /// That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the read fails.
+    pub start_with_last_accepted: i32,
+}
+
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
+unsafe impl Input for gocore_etcd_config_manager_settings {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+}
+
+/// Decides whether a configuration may be put in force. To refuse one, it returns false and writes the reason to `why`:
+/// text that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.
+///
+/// It runs on the thread that reads or writes the configuration. For the watch and for calls that do not block, it runs
+/// where callbacks run. So it may run on several threads at once. If a call is in flight, it may also run after the
+/// manager was freed, until `user_free` runs.
+pub type gocore_etcd_config_validate_callback =
+    Option<extern "C" fn(user_data: *mut c_void, json: *const c_char, why: *mut c_char, why_len: usize) -> bool>;
+
+/// The configuration of a program.
+///
+/// Ownership: freed with gocore_etcd_config_manager_free; it keeps its sources alive. Threads: any number at once.
+pub struct gocore_etcd_config_manager(ForkGuarded<Arc<ManagerShared>>);
+
+impl Handle for gocore_etcd_config_manager {
+    type Shared = ManagerShared;
+    fn shared(&self) -> &ForkGuarded<Arc<ManagerShared>> {
+        &self.0
+    }
+}
+
+/// Freeing the handle ends the watch. A forked child has none.
+impl Drop for gocore_etcd_config_manager {
+    fn drop(&mut self) {
+        if let Ok(shared) = self.0.get("config.manager.free") {
+            shared.stop();
+        }
+    }
+}
+
+/// Creates a manager with these `settings`. At first the defaults are in force. Reads and sends nothing yet.
+///
+/// `validate` may be NULL: then every configuration that can be read is accepted.
+///
+/// Ownership: the caller frees `*manager` and `*err`; `settings` are only read during the call, and their sources may
+/// be freed after it; `user_data` is given back by `user_free` after the last call of `validate`, once the manager is
+/// freed, or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if
+/// the system provides no thread. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_new(
+    settings: *const gocore_etcd_config_manager_settings,
+    validate: gocore_etcd_config_validate_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    manager: *mut *mut gocore_etcd_config_manager,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.manager";
+    // Dropped after any failure below, which runs `user_free`.
+    let user = UserData::new(user_data, user_free);
+    enter(op, err, move || {
+        let out = Out::new(op, "manager", manager)?;
+        let (setup, background) = settings::read(op, settings)?;
+        let background = match background {
+            Some(background) => background,
+            None => Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads)),
+        };
+        let name = if setup.name.is_empty() { "config".to_owned() } else { setup.name.clone() };
+        let defaults = Json::from(json(&setup.defaults));
+        let engine = Engine::new(setup, defaults)?;
+        let validator = Validator::new(op, validate, user, background)?;
+        let managed = Arc::new(Managed::new(engine, validator, name, Running::start(op)?));
+        out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(managed)))));
+        Ok(OK)
+    })
+}
+
+/// Reads the configuration from all sources and puts it in force. gocore_etcd_config_manager_get returns it.
+///
+/// If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
+/// defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
+/// gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
+/// no limit for the whole call; each request has the request timeout of its source's client.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
+/// INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
+/// place, or if the validator refuses the configuration; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached;
+/// PERMISSION_DENIED; CLOSED. After an error the configuration in force stays. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_read(
+    manager: *mut gocore_etcd_config_manager,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.read";
+    enter(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        manager.managed.read(op, limit(op, timeout_ms)?)?;
+        Ok(OK)
+    })
+}
+
+/// Validates a configuration, stores it in the base and puts it in force.
+///
+/// `json` is the whole configuration: the result of gocore_etcd_config_manager_get with changes. Only the values that
+/// differ from the configuration in force are stored, in the newest document of the base, so what others have changed
+/// since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and overlays
+/// still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
+/// if it differs, for the configuration that results from all sources. Errors: CONFLICT if somebody else has changed the
+/// same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator
+/// refuses the configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
+/// RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached:
+/// gocore_etcd_error_maybe_applied says whether it may be stored nevertheless; PERMISSION_DENIED; CLOSED. After an
+/// error the configuration in force stays. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_write(
+    manager: *mut gocore_etcd_config_manager,
+    json: *const c_char,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.write";
+    enter(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        let document = document(op, "json", json)?;
+        manager.managed.write(op, limit(op, timeout_ms)?, document)?;
+        Ok(OK)
+    })
+}
+
+/// The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns.
+pub struct gocore_etcd_config_draft(pub(crate) Option<Result<Document>>);
+
+/// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends and
+/// changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
+pub type gocore_etcd_config_update_callback =
+    Option<extern "C" fn(user_data: *mut c_void, json: *const c_char, draft: *mut gocore_etcd_config_draft)>;
+
+/// Sets the new configuration, as JSON text. The last call counts. The update returns the error if it is no JSON object.
+///
+/// Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is ignored.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
+    let op = "config.update";
+    if let Some(draft) = received(draft) {
+        draft.0 = Some(guarded(op, || document(op, "json", json)));
+    }
+}
+
+type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
+
+/// Lets the application change a configuration. None if it has set nothing.
+fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
+    let mut draft = gocore_etcd_config_draft(None);
+    change(user_data, json.as_ptr(), &mut draft);
+    draft.0
+}
+
+fn received<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_etcd_config_draft> {
+    // SAFETY: the caller passes the draft that its callback has received, and that only this thread uses.
+    unsafe { draft.as_mut() }
+}
+
+/// Changes the newest configuration: reads it, lets `change` change it, and stores the result as
+/// gocore_etcd_config_manager_write does. If somebody else has changed one of the same values meanwhile, it starts again,
+/// so `change` may run several times.
+///
+/// `timeout_ms`: as for gocore_etcd_config_manager_read.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs `change` and the validator.
+/// Errors: those of gocore_etcd_config_manager_read and gocore_etcd_config_manager_write, except CONFLICT. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_update(
+    manager: *mut gocore_etcd_config_manager,
+    change: gocore_etcd_config_update_callback,
+    user_data: *mut c_void,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.update";
+    enter(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
+        manager.managed.update(op, limit(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
+        Ok(OK)
+    })
+}
+
+/// For how many milliseconds there may have been a newer configuration than the one in force: 0 while all sources are
+/// watched and can be read, -1 before the base was read.
+///
+/// Ownership: borrows `manager`. Threads: any; never waits. Errors: none; 0 if `manager` is NULL, -1 in a forked child.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_config_manager) -> i64 {
+    getter(manager, 0, |manager| {
+        let age = manager.0.get("config.age").ok().and_then(|shared| shared.managed.engine.age());
+        age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
+    })
+}
+
+/// The configuration in force, as JSON text. Before the first read, the defaults.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `manager` is NULL. Threads: any; never
+/// waits. Errors: none; NULL in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_config_manager) -> *mut c_char {
+    getter(manager, ptr::null_mut(), |manager| {
+        let shared = manager.0.get("config.get");
+        shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.managed.engine.get()).into_raw())
+    })
+}
+
+/// Reads the configuration as gocore_etcd_config_manager_read does, and then watches all its sources until
+/// gocore_etcd_config_manager_stop_watch. No change between the two is missed. A second call starts the watch again.
+///
+/// When the base is deleted, its last values stay in force. When an overlay is deleted, its values no longer apply.
+/// `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits until
+/// the base can be reached.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, which from then
+/// on also runs where callbacks run. Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be
+/// watched. If the base cannot be reached, which is a retryable error, its sources are watched all the same, and the
+/// stored configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_start_watch(
+    manager: *mut gocore_etcd_config_manager,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.watch";
+    enter(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        manager.start_watch(op, limit(op, timeout_ms)?)?;
+        Ok(OK)
+    })
+}
+
+/// Ends the watch, and waits until a validator that runs for it has returned. Inside a callback it does not wait.
+/// Without a watch it does nothing.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// DEADLINE_EXCEEDED if the validator still runs, but the watch has ended nevertheless. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_stop_watch(
+    manager: *mut gocore_etcd_config_manager,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.stop_watch";
+    enter(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        let limit = limit(op, timeout_ms)?;
+        let Some(events) = manager.watching() else { return Ok(OK) };
+        events.cancel();
+        match events.cancel_wait(op, limit) {
+            // Inside a callback it would wait for itself.
+            Err(error) if error.kind() == ErrorKind::WrongContext => Ok(OK),
+            waited => waited.map(|()| OK),
+        }
+    })
+}
+
+/// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
+/// source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
+/// in force. NULL otherwise.
+///
+/// Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
+/// waits. Errors: none; NULL in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_last_error(
+    manager: *const gocore_etcd_config_manager,
+) -> *mut gocore_etcd_error {
+    getter(manager, ptr::null_mut(), |manager| {
+        let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.managed.engine.last_error());
+        error.map_or(ptr::null_mut(), |error| out::given(error.into()))
+    })
+}
+
+/// Returns to the initial state: ends the watch and the subscriptions, and applies the defaults. What is stored does
+/// not change. NULL is allowed.
+///
+/// Ownership: borrows `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_config_manager) {
+    let op = "config.reset";
+    let reset = guarded(op, || {
+        if let Some(manager) = optional_handle(op, manager)? {
+            manager.stop();
+            manager.managed.reset();
+        }
+        Ok(())
+    });
+    // In a forked child, the parent's manager has nothing to reset.
+    drop(reset);
+}
+
+/// Frees a manager, which ends its watch and its subscriptions. What is stored does not change. NULL is allowed.
+///
+/// Ownership: takes `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_free(manager: *mut gocore_etcd_config_manager) {
+    out::free(manager);
+}

@@ -1,0 +1,258 @@
+//! Configuration manager: callbacks
+//!
+//! Callbacks for changes and errors, and reading and writing without blocking.
+
+use std::cell::RefCell;
+use std::ffi::{CStr, c_char, c_void};
+use std::ptr;
+use std::sync::{Arc, Weak};
+
+use futures_util::{Stream, stream};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, guarded, invalid};
+use gocore_etcd_core::config::engine::Change;
+use gocore_etcd_core::{Error, Result};
+use tokio::sync::broadcast;
+
+use crate::common::args::{handle, limit, lossy_text};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::listen;
+use crate::common::callback::user_data::UserData;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::config::manager::{
+    Changer, Done, Managed, ManagerShared, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
+};
+use crate::config::source::document;
+
+/// Receives the previous and the new configuration in force, as JSON text. Both are borrowed for the call.
+pub type gocore_etcd_config_manager_change_callback =
+    Option<extern "C" fn(user_data: *mut c_void, old_json: *const c_char, new_json: *const c_char)>;
+
+/// Receives the errors that occur while a configuration is watched. `problem` is borrowed for the call;
+/// gocore_etcd_error_clone keeps it.
+pub type gocore_etcd_config_manager_error_callback =
+    Option<extern "C" fn(user_data: *mut c_void, problem: *const gocore_etcd_error)>;
+
+/// Runs `callback` whenever the configuration in force changes, no matter which call or watch has changed it.
+/// `*subscription` is the subscription.
+///
+/// A slow callback receives several changes as one. The subscription ends with gocore_etcd_config_manager_reset and
+/// when the manager is freed; `user_free` runs then.
+///
+/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
+/// by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_on_change(
+    manager: *mut gocore_etcd_config_manager,
+    callback: gocore_etcd_config_manager_change_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let manager = handle(op, "manager", manager)?;
+        let changes = stream::unfold(manager.managed.engine.changes(), |mut changes| async {
+            Some((Ok(changes.next().await?), changes))
+        });
+        let managed = Arc::downgrade(&manager.managed);
+        let call = move |user_data, change: Result<Change<Arc<CStr>>>| match change {
+            Ok(change) => {
+                let outer = CHANGING.replace(Some(ForkGuarded::new(managed.clone())));
+                callback(user_data, change.old.as_ptr(), change.new.as_ptr());
+                CHANGING.set(outer);
+            }
+            // Only after a bug in the library. The subscription ends, and `user_free` runs.
+            Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),
+        };
+        manager.managed.subscribe(op, changes, user, call, |events| out.give(events.into()))
+    })
+}
+
+thread_local! {
+    /// The manager whose change callback runs on this thread.
+    static CHANGING: RefCell<Option<ForkGuarded<Weak<Managed>>>> = const { RefCell::new(None) };
+}
+
+/// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`. The
+/// configuration stays in force. The callbacks of gocore_etcd_config_manager_on_error receive an error with the status
+/// INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is in force. Returns false
+/// outside of such a callback.
+///
+/// Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
+    let op = "config.on_change";
+    let reported = guarded(op, || {
+        let why = lossy_text(op, "why", why)?;
+        let managed = CHANGING.with_borrow(|managed| managed.as_ref()?.get(op).ok()?.upgrade());
+        Ok(managed.inspect(|managed| managed.report(managed.engine.handler_failed(&why))).is_some())
+    });
+    reported.unwrap_or(false)
+}
+
+/// Runs `callback` with each error that occurs while the configuration is watched: a source cannot be read, or the
+/// validator refused a configuration. The configuration in force stays, and the watch continues. `*subscription` is the
+/// subscription.
+///
+/// Errors that gocore_etcd_config_manager_read and gocore_etcd_config_manager_write return are not reported here. For a
+/// slow callback at most 64 errors are kept, and the oldest are dropped; the log has all of them. The subscription ends
+/// as for gocore_etcd_config_manager_on_change.
+///
+/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
+/// by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_on_error(
+    manager: *mut gocore_etcd_config_manager,
+    callback: gocore_etcd_config_manager_error_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("config.on_error", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let manager = handle(op, "manager", manager)?;
+        let call = move |user_data, problem: Result<Error>| {
+            callback(user_data, &problem.unwrap_or_else(|error| error).into());
+        };
+        let errors = errors(manager.managed.errors());
+        manager.managed.subscribe(op, errors, user, call, |events| out.give(events.into()))
+    })
+}
+
+fn errors(errors: broadcast::Receiver<Error>) -> impl Stream<Item = Result<Error>> + Send {
+    stream::unfold(errors, |mut errors| async {
+        loop {
+            match errors.recv().await {
+                Ok(error) => return Some((Ok(error), errors)),
+                Err(broadcast::error::RecvError::Lagged(_)) => {}
+                Err(broadcast::error::RecvError::Closed) => return None,
+            }
+        }
+    })
+}
+
+/// As gocore_etcd_config_manager_read, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_manager_read. The validator runs where callbacks run.
+///
+/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+/// Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+/// runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_read_async(
+    manager: *mut gocore_etcd_config_manager,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.read_async", callback, (user_data, user_free), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let read = manager.managed.clone().read_async();
+        Ok(ready(manager, limit(op, timeout_ms)?, false, read))
+    })
+}
+
+/// As gocore_etcd_config_manager_write, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_manager_write. The validator runs where callbacks run.
+///
+/// Ownership: borrows `manager`, which may be freed at once; `json` is only read during the call; the callback owns its
+/// error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
+/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_write_async(
+    manager: *mut gocore_etcd_config_manager,
+    json: *const c_char,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.write_async", callback, (user_data, user_free), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let document = document(op, "json", json)?;
+        let write = manager.managed.clone().write_async(document);
+        Ok(ready(manager, limit(op, timeout_ms)?, true, write))
+    })
+}
+
+/// As gocore_etcd_config_manager_update, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_manager_update. `change` and the validator run where callbacks
+/// run; `change` receives the same `user_data` as `callback`. If the time limit ends the call while `change` runs,
+/// `callback` may run at the same time.
+///
+/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+/// `user_free` when neither `change` nor `callback` will run again, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error neither of them ever runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_update_async(
+    manager: *mut gocore_etcd_config_manager,
+    change: gocore_etcd_config_update_callback,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let user = Arc::new(UserData::new(user_data, user_free));
+    // `done` alone owns it: a clone that is dropped here could run `user_free` in this call, after the callback has run.
+    let shared = Arc::downgrade(&user);
+    let done = callback.map(|callback| Done { callback, user });
+    begin("config.update_async", done, (ptr::null_mut(), None), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
+        let update = manager.managed.clone().update_async(Changer { change, user: shared });
+        Ok(ready(manager, limit(op, timeout_ms)?, true, update))
+    })
+}
+
+/// As gocore_etcd_config_manager_start_watch, without waiting: `callback` runs exactly once, possibly before this
+/// returns, when the configuration was read and is watched, or with the error.
+///
+/// The other parameters are those of gocore_etcd_config_manager_start_watch. The validator runs where callbacks run.
+///
+/// Ownership: borrows `manager`, which may be freed at once, but then nothing is watched; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
+    manager: *mut gocore_etcd_config_manager,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.watch_async", callback, (user_data, user_free), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let limit = limit(op, timeout_ms)?;
+        let watch = manager.clone().start_watch_async("config.watch", limit);
+        Ok(ready(manager, limit, false, watch))
+    })
+}
+
+/// Prepares work on a manager that returns nothing but success.
+fn ready<W>(
+    manager: Arc<ManagerShared>,
+    limit: Limit,
+    writes: bool,
+    work: W,
+) -> Ready<ManagerShared, W, fn((), Arc<ManagerShared>)> {
+    let key = manager.managed.name.clone();
+    Ready { owner: manager, limits: (limit, CancelToken::new()), key, writes, work, make: |(), _| () }
+}

@@ -1,0 +1,52 @@
+//! The application's function that changes a configuration, for an update that does not block.
+
+use std::ffi::c_void;
+use std::sync::{Arc, Weak};
+
+use gocore_etcd_core::{Document, Result};
+use tokio::sync::oneshot;
+
+use super::{Change, Json, draft_of};
+use crate::common::background::{Background, Pending};
+use crate::common::callback::completion::Callback;
+use crate::common::callback::user_data::UserData;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+
+/// The function with its `user_data`, which is freed only when neither it nor the completion callback runs any more. So
+/// the update does not own it: it may end on a thread that must not run `user_free`.
+pub(crate) struct Changer {
+    pub(crate) change: Change,
+    pub(crate) user: Weak<UserData>,
+}
+
+impl Changer {
+    /// Runs the function where callbacks run. Returns None if it has set nothing, or if the update has ended.
+    pub(super) async fn change(&self, background: &Background, json: Json) -> Option<Result<Document>> {
+        // Closing the client waits for the function, even if the update ends meanwhile.
+        let pending = match Pending::begin(background, "config.update_async") {
+            Ok(pending) => pending,
+            Err(error) => return Some(Err(error)),
+        };
+        let (sender, changed) = oneshot::channel();
+        let (change, user) = (self.change, self.user.clone());
+        background.executor.push(Box::new(move || {
+            if let (Some(user), false) = (user.upgrade(), sender.is_closed()) {
+                drop(sender.send(draft_of(change, user.data(), &json)));
+            }
+            drop(pending);
+        }));
+        changed.await.ok().flatten()
+    }
+}
+
+/// The completion callback, with the `user_data` that it shares with the function.
+pub(crate) struct Done {
+    pub(crate) callback: extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_error),
+    pub(crate) user: Arc<UserData>,
+}
+
+impl Callback<()> for Done {
+    fn call(self, _: *mut c_void, status: gocore_etcd_status, made: Option<()>, err: *mut gocore_etcd_error) {
+        self.callback.call(self.user.data(), status, made, err);
+    }
+}

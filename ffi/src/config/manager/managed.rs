@@ -1,0 +1,372 @@
+//! The configuration engine of the core for programs in C: documents as JSON text, the program's validator, and the
+//! errors of the watch.
+
+use std::ffi::{CStr, c_char, c_void};
+use std::ptr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use futures_util::{Stream, StreamExt, stream};
+use gocore_etcd_core::bridge::{Generation, Limit};
+use gocore_etcd_core::config::engine::{Candidate, Engine, Given};
+use gocore_etcd_core::{Document, Error, ErrorKind, Result};
+use tokio::sync::{broadcast, oneshot};
+
+use super::Json;
+use super::changer::Changer;
+use crate::common::background::{Background, Pending, Running};
+use crate::common::callback::stream::subscribe;
+use crate::common::callback::user_data::UserData;
+use crate::common::entry_point::given_up;
+use crate::common::executor::Member;
+use crate::common::executor::events::Events;
+use crate::config::source::json;
+
+/// How many errors are kept for a slow error callback. The log has all of them.
+const MAX_ERRORS: usize = 64;
+
+/// The maximum length of a validator's reason, including the final NUL.
+const MAX_WHY: usize = 1024;
+
+pub(crate) type Validate =
+    extern "C" fn(user_data: *mut c_void, json: *const c_char, why: *mut c_char, why_len: usize) -> bool;
+
+/// The program's validator. Dropping it runs `user_free`.
+pub(crate) struct Validator {
+    validate: Option<Validate>,
+    /// Together with a member of the callback threads, so that there is a thread to run `user_free`.
+    user: Option<(UserData, Member)>,
+    background: Arc<Background>,
+}
+
+impl Validator {
+    /// # Errors
+    /// ResourceExhausted if the system provides no thread. `user` has then been dropped.
+    pub(crate) fn new(
+        op: &'static str,
+        validate: Option<Validate>,
+        user: UserData,
+        background: Arc<Background>,
+    ) -> Result<Self> {
+        let user = if user.is_nothing() { None } else { Some((user, Member::join(op)?)) };
+        Ok(Self { validate, user, background })
+    }
+
+    /// Runs the validator on this thread. The error is its reason for refusing the configuration.
+    fn check(&self, json: &CStr) -> Result<(), String> {
+        let Some(validate) = self.validate else { return Ok(()) };
+        let user = self.user.as_ref().map_or(ptr::null_mut(), |(user, _)| user.data());
+        let mut why = [0u8; MAX_WHY];
+        if validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_WHY) {
+            return Ok(());
+        }
+        // Ends the text, whatever the validator has written.
+        why[MAX_WHY - 1] = 0;
+        let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
+        Err(if why.is_empty() { "the validator gave no reason".to_owned() } else { why.into_owned() })
+    }
+}
+
+impl Drop for Validator {
+    fn drop(&mut self) {
+        // `user_free` is the application's code. It must not run inside a call that promises not to wait.
+        if let Some(user) = self.user.take() {
+            self.background.executor.push(Box::new(move || drop(user)));
+        }
+    }
+}
+
+/// Shared by the handle and the calls on it. When the last of them is dropped, the subscriptions end.
+pub(crate) struct ManagerShared {
+    pub(crate) managed: Arc<Managed>,
+    watching: Mutex<Option<Arc<Events>>>,
+}
+
+impl Drop for ManagerShared {
+    fn drop(&mut self) {
+        self.stop();
+        self.managed.reset();
+    }
+}
+
+impl AsRef<Background> for ManagerShared {
+    fn as_ref(&self) -> &Background {
+        &self.managed.background
+    }
+}
+
+impl ManagerShared {
+    pub(super) fn new(managed: Arc<Managed>) -> Self {
+        Self { managed, watching: Mutex::default() }
+    }
+
+    /// The subscription that watches the sources, also if it was cancelled. None before the first watch.
+    pub(super) fn watching(&self) -> Option<Arc<Events>> {
+        locked(&self.watching).clone()
+    }
+
+    /// Reads the configuration and watches the sources. They are watched also if the base cannot be reached yet.
+    pub(crate) fn start_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
+        self.watch_after(op, self.managed.read_to_watch(op, limit))
+    }
+
+    /// As [`ManagerShared::start_watch`], without blocking.
+    pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, limit: Limit) -> Result<()> {
+        let read = self.managed.clone().read_to_watch_async(limit == Limit::Never).await;
+        self.watch_after(op, read)
+    }
+
+    fn watch_after(&self, op: &'static str, read: Result<()>) -> Result<()> {
+        if read.as_ref().err().is_none_or(Error::is_retryable) {
+            self.watch(op)?;
+        }
+        read
+    }
+
+    /// Starts to watch the sources. Ends the previous watch.
+    fn watch(&self, op: &'static str) -> Result<()> {
+        let mut watching = locked(&self.watching);
+        self.managed.watch(op, |events| {
+            if let Some(before) = watching.replace(events) {
+                before.cancel();
+            }
+        })
+    }
+
+    pub(super) fn stop(&self) {
+        if let Some(events) = self.watching() {
+            events.cancel();
+        }
+    }
+}
+
+/// Shared by the calls on a manager and by its watch.
+pub(crate) struct Managed {
+    pub(crate) engine: Engine<Json>,
+    pub(crate) validator: Validator,
+    pub(crate) background: Arc<Background>,
+    /// The key for errors that name none.
+    pub(crate) name: String,
+    errors: Mutex<broadcast::Sender<Error>>,
+    born: Generation,
+    /// A manager can watch a file after the client of its other sources was closed.
+    _running: Running,
+}
+
+impl Managed {
+    pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: Running) -> Self {
+        let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
+        Self { engine, validator, background, name, errors, born: Generation::current(), _running: running }
+    }
+
+    /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
+    pub(crate) fn errors(&self) -> broadcast::Receiver<Error> {
+        locked(&self.errors).subscribe()
+    }
+
+    /// Passes an error to the error callbacks.
+    pub(crate) fn report(&self, error: Error) {
+        // Fails if nobody has subscribed. The log has the error in any case.
+        drop(locked(&self.errors).send(error));
+    }
+
+    /// Ends the subscriptions and applies the defaults.
+    pub(crate) fn reset(&self) {
+        *locked(&self.errors) = broadcast::Sender::new(MAX_ERRORS);
+        self.engine.reset();
+    }
+
+    /// Reads all sources. The validator runs on this thread.
+    pub(crate) fn read(&self, op: &'static str, limit: Limit) -> Result<()> {
+        let engine = self.engine.clone();
+        let candidate = self.background.wait(op, limit, async move { engine.read().await })?;
+        self.decide(op, Limit::Never, candidate)
+    }
+
+    /// As [`Managed::read`], before a watch. Without a limit, it waits until the base can be reached.
+    fn read_to_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
+        let engine = self.engine.clone();
+        let read = async move { engine.read_to_watch(limit == Limit::Never).await };
+        let candidate = self.background.wait(op, limit, read)?;
+        self.decide(op, Limit::Never, candidate)
+    }
+
+    /// Stores a document. The validator runs on this thread.
+    pub(crate) fn write(&self, op: &'static str, limit: Limit, document: Document) -> Result<()> {
+        self.write_to(op, limit, self.engine.given(), document, false)
+    }
+
+    /// Lets `change` change the newest configuration, and stores the result, if there is one. Repeats that after a
+    /// conflict. `change` and the validator run on this thread.
+    pub(crate) fn update(
+        &self,
+        op: &'static str,
+        limit: Limit,
+        mut change: impl FnMut(&CStr) -> Option<Result<Document>>,
+    ) -> Result<()> {
+        let begun = Instant::now();
+        loop {
+            self.read(op, left(limit, begun))?;
+            let given = self.engine.given();
+            let Some(document) = change(given.value()) else { return Ok(()) };
+            match self.write_to(op, left(limit, begun), given, document?, true) {
+                // Somebody else has succeeded.
+                Err(error) if error.kind() == ErrorKind::Conflict => {}
+                written => return written,
+            }
+        }
+    }
+
+    fn write_to(
+        &self,
+        op: &'static str,
+        limit: Limit,
+        given: Given<Json>,
+        document: Document,
+        is_strict: bool,
+    ) -> Result<()> {
+        let begun = Instant::now();
+        let (engine, wanted) = (self.engine.clone(), document.clone());
+        let write = async move { engine.write_to(&given, wanted, is_strict).await };
+        let candidate = self.background.wait(op, limit, write)?;
+        if let Some(own) = own(&document, &candidate)
+            && let Err(why) = self.validator.check(&own)
+        {
+            return Err(candidate.refuse(why));
+        }
+        let left = left(limit, begun);
+        self.decide(op, left, candidate).map_err(|error| given_up(error, left, &self.name))
+    }
+
+    /// Validates a candidate and puts it in force.
+    fn decide(&self, op: &'static str, limit: Limit, candidate: Candidate<Json>) -> Result<()> {
+        let merged = Json::from(json(candidate.document()));
+        let checked = self.validator.check(&merged);
+        // The validator may have forked. The child cannot continue.
+        self.born.check(op)?;
+        if let Err(why) = checked {
+            return self.decide(op, limit, candidate.fall_back(why)?);
+        }
+        let document = candidate.document().clone();
+        self.background.wait(op, limit, candidate.accept(document, merged))
+    }
+
+    /// As [`Managed::read`], without blocking. The validator runs where callbacks run.
+    pub(crate) async fn read_async(self: Arc<Self>) -> Result<()> {
+        let candidate = self.engine.read().await?;
+        self.decide_async(candidate).await
+    }
+
+    /// As [`Managed::read_async`], before a watch. With `waits`, it waits until the base can be reached.
+    async fn read_to_watch_async(self: Arc<Self>, waits: bool) -> Result<()> {
+        let candidate = self.engine.read_to_watch(waits).await?;
+        self.decide_async(candidate).await
+    }
+
+    /// As [`Managed::write`], without blocking. The validator runs where callbacks run.
+    pub(crate) async fn write_async(self: Arc<Self>, document: Document) -> Result<()> {
+        self.write_to_async(&self.engine.given(), document, false).await
+    }
+
+    /// As [`Managed::update`], without blocking. `change` and the validator run where callbacks run.
+    pub(crate) async fn update_async(self: Arc<Self>, change: Changer) -> Result<()> {
+        loop {
+            self.clone().read_async().await?;
+            let given = self.engine.given();
+            let changed = change.change(&self.background, given.value().clone());
+            let Some(document) = changed.await else { return Ok(()) };
+            match self.write_to_async(&given, document?, true).await {
+                // Somebody else has succeeded.
+                Err(error) if error.kind() == ErrorKind::Conflict => {}
+                written => return written,
+            }
+        }
+    }
+
+    async fn write_to_async(self: &Arc<Self>, given: &Given<Json>, document: Document, is_strict: bool) -> Result<()> {
+        let candidate = self.engine.write_to(given, document.clone(), is_strict).await?;
+        if let Some(own) = own(&document, &candidate)
+            && let Err(why) = self.check_async(own).await
+        {
+            return Err(candidate.refuse(why));
+        }
+        self.decide_async(candidate).await
+    }
+
+    async fn decide_async(self: &Arc<Self>, mut candidate: Candidate<Json>) -> Result<()> {
+        let merged = loop {
+            let merged = Json::from(json(candidate.document()));
+            match self.check_async(merged.clone()).await {
+                Ok(()) => break merged,
+                Err(why) => candidate = candidate.fall_back(why)?,
+            }
+        };
+        let document = candidate.document().clone();
+        candidate.accept(document, merged).await
+    }
+
+    async fn check_async(self: &Arc<Self>, json: Json) -> Result<(), String> {
+        if self.validator.validate.is_none() {
+            return Ok(());
+        }
+        // Closing the client waits for the validator, even if the call ends meanwhile.
+        let pending = Pending::begin(&self.background, "config.validate").map_err(|error| error.to_string())?;
+        let (sender, checked) = oneshot::channel();
+        let managed = self.clone();
+        self.background.executor.push(Box::new(move || {
+            // If the call was cancelled, nobody waits for the result.
+            if !sender.is_closed() {
+                drop(sender.send(managed.validator.check(&json)));
+            }
+            drop(pending);
+        }));
+        checked.await.unwrap_or_else(|_| Err("the validator did not return".to_owned()))
+    }
+
+    /// Watches all sources until the subscription that `give` receives is cancelled. The validator runs as its
+    /// callback.
+    pub(crate) fn watch(self: &Arc<Self>, op: &'static str, give: impl FnOnce(Arc<Events>)) -> Result<()> {
+        let candidates = stream::unfold(self.engine.watch()?, |mut watch| async { Some((watch.next().await, watch)) });
+        let managed = self.clone();
+        let nobody = UserData::new(ptr::null_mut(), None);
+        let call = move |_, candidate: Result<Candidate<Json>>| {
+            if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Limit::Never, candidate)) {
+                managed.report(error);
+            }
+        };
+        self.subscribe(op, candidates, nobody, call, give)
+    }
+
+    /// Starts a subscription that also ends when the client is closed. Neither a file nor the engine notices that by
+    /// itself.
+    pub(crate) fn subscribe<E: Send + 'static>(
+        &self,
+        op: &'static str,
+        source: impl Stream<Item = Result<E>> + Send + 'static,
+        user: UserData,
+        call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
+        give: impl FnOnce(Arc<Events>),
+    ) -> Result<()> {
+        let closing = self.background.closing.clone();
+        let source = source.take_until(Box::pin(async move { closing.cancelled().await }));
+        subscribe(op, &self.background, source, user, call, give)
+    }
+}
+
+/// What is left of a limit that began at this time.
+fn left(limit: Limit, begun: Instant) -> Limit {
+    match limit {
+        Limit::After(limit) => Limit::After(limit.saturating_sub(begun.elapsed())),
+        other => other,
+    }
+}
+
+/// The document that a program writes, if it differs from what all sources together result in. Then it is validated
+/// too.
+fn own(document: &Document, candidate: &Candidate<Json>) -> Option<Json> {
+    (document != candidate.document()).then(|| json(document).into())
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,58 @@
+//! Reads the settings of a manager.
+
+use std::ffi::c_char;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::invalid;
+use gocore_etcd_core::config::engine::{SavedDefaults, Setup};
+use gocore_etcd_core::{Document, Result, Source};
+
+use super::gocore_etcd_config_manager_settings;
+use crate::common::args::{array, flag, handle, input, must_be_zero, optional_handle, optional_text};
+use crate::common::background::Background;
+use crate::config::source::{SourceShared, document};
+
+/// The settings for the core, and the background of the first client among the sources.
+pub(super) fn read(
+    op: &'static str,
+    settings: *const gocore_etcd_config_manager_settings,
+) -> Result<(Setup, Option<Arc<Background>>)> {
+    let given = input(op, "settings", settings)?.ok_or_else(|| invalid(op, "settings", "must not be NULL"))?;
+    let base = optional_handle(op, given.source)?;
+    let overlays = array(op, "settings.overlays", given.overlays, given.overlays_len)?;
+    let overlays: Result<Vec<_>> = overlays.iter().map(|one| handle(op, "settings.overlays", *one)).collect();
+    let overlays = overlays?;
+    let text = |argument, text| optional_text(op, argument, text).map(Option::unwrap_or_default);
+    let values = |argument, json: *const c_char| match json.is_null() {
+        true => Ok(Document::default()),
+        false => document(op, argument, json),
+    };
+    must_be_zero(op, "settings.reserved", given.reserved)?;
+    must_be_zero(op, "settings.reserved_2", given.reserved_2)?;
+    let as_source = |source: &Arc<SourceShared>| Arc::from(source.source()) as Arc<dyn Source>;
+    let setup = Setup {
+        name: text("settings.name", given.name)?.to_owned(),
+        path: PathBuf::from(text("settings.path", given.path)?),
+        defaults: values("settings.defaults", given.defaults)?,
+        source: base.as_ref().map(as_source),
+        overlays: overlays.iter().map(as_source).collect(),
+        overrides: values("settings.overrides", given.overrides)?,
+        environment: flag(op, "settings.environment", given.environment)?,
+        environment_prefix: optional_text(op, "settings.environment_prefix", given.environment_prefix)?
+            .map(str::to_owned),
+        is_typed: false,
+        strict: flag(op, "settings.strict", given.strict)?,
+        start_with_last_accepted: flag(op, "settings.start_with_last_accepted", given.start_with_last_accepted)?,
+        saved_defaults: match given.save_defaults {
+            0 => SavedDefaults::All,
+            -1 => SavedDefaults::None,
+            _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
+        },
+        required: Vec::new(),
+        variants: Vec::new(),
+        untagged: Vec::new(),
+    };
+    let background = base.iter().chain(&overlays).find_map(|source| source.of_client());
+    Ok((setup, background.cloned()))
+}

@@ -1,0 +1,211 @@
+//! Configuration manager: typed values
+//!
+//! A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so the
+//! values of one snapshot belong together.
+//!
+//! A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host". Names match
+//! without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an integer
+//! as a string. Errors name the path, never the value, which may be a secret.
+
+use std::ffi::{CString, c_char};
+use std::ptr;
+
+use gocore_etcd_core::bridge::{failed, invalid};
+use gocore_etcd_core::config::Value;
+use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
+use gocore_etcd_core::{Document, Error, ErrorKind, Result};
+
+use crate::common::args::{Handle, getter, text};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out, Plain};
+use crate::config::manager::gocore_etcd_config_manager;
+use crate::config::source::document;
+
+const OP: &str = "config.get";
+
+/// A configuration at one moment.
+///
+/// Ownership: freed with gocore_etcd_config_snapshot_free. It belongs to no manager or client. Threads: any number may
+/// read it at once.
+pub struct gocore_etcd_config_snapshot(Document);
+
+/// A snapshot of the configuration in force. Before the first read, of the defaults.
+///
+/// Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads: any;
+/// never waits. Errors: none; NULL in a forked child. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_snapshot(
+    manager: *const gocore_etcd_config_manager,
+) -> *mut gocore_etcd_config_snapshot {
+    getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
+        Ok(shared) => out::given(gocore_etcd_config_snapshot(shared.managed.engine.given().document())),
+        Err(_) => ptr::null_mut(),
+    })
+}
+
+/// Makes a snapshot of a document, such as the one that a validator or a callback has received. `*snapshot` is the
+/// snapshot.
+///
+/// Ownership: the caller frees `*snapshot` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT if `json` is
+/// not a JSON object. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_parse(
+    json: *const c_char,
+    snapshot: *mut *mut gocore_etcd_config_snapshot,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.snapshot";
+    enter(op, err, || {
+        let out = Out::new(op, "snapshot", snapshot)?;
+        out.give(gocore_etcd_config_snapshot(document(op, "json", json)?));
+        Ok(OK)
+    })
+}
+
+/// Implements a getter: checks its arguments, and calls `read` with the document and the path.
+fn get(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    read: impl FnOnce(&Document, &str) -> Result<()>,
+) -> Result<gocore_etcd_status> {
+    let missing = || Err(invalid(OP, "snapshot", "must not be NULL"));
+    let path = text(OP, "path", path)?;
+    getter(snapshot, None, |snapshot| Some(read(&snapshot.0, path))).unwrap_or_else(missing).map(|()| OK)
+}
+
+/// The same for a plain value.
+fn get_plain<T: Default>(
+    (snapshot, path): (*const gocore_etcd_config_snapshot, *const c_char),
+    value: *mut T,
+    err: *mut *mut gocore_etcd_error,
+    read: impl FnOnce(&Document, &str) -> Result<T>,
+) -> gocore_etcd_status {
+    let out = Plain::new(value);
+    enter(OP, err, || get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value))))
+}
+
+fn malformed(path: &str, why: &str) -> Error {
+    failed(ErrorKind::Malformed, OP, why).with_key(path)
+}
+
+/// Reads the integer at `path`. `*value` (which may be NULL) is the integer.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; NOT_FOUND
+/// if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_int(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, typed_at)
+}
+
+/// Reads the integer at `path`, which must not be negative. `*value` (which may be NULL) is the integer.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_uint(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut u64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, typed_at)
+}
+
+/// Reads the number at `path`, which may be an integer. `*value` (which may be NULL) is the number.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_double(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut f64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, typed_at)
+}
+
+/// Reads the boolean at `path`. `*value` (which may be NULL) is the boolean.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_bool(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut bool,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, typed_at)
+}
+
+/// Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is the
+/// duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_duration_ms(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, |document, path| {
+        let milliseconds = parse_duration(&typed_at::<String>(document, path)?).and_then(|nanoseconds| {
+            let rounded = i64::try_from(nanoseconds.unsigned_abs().div_ceil(1_000_000)).ok()?;
+            Some(if nanoseconds < 0 { -rounded } else { rounded })
+        });
+        milliseconds.ok_or_else(|| malformed(path, "expected a duration with a unit, such as 30s or 1h30m"))
+    })
+}
+
+/// Reads the length of the list at `path`. `*value` (which may be NULL) is the number of its items.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_len(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut usize,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_plain((snapshot, path), value, err, |document, path| {
+        value_at(document, path)?.as_list().map(<[Value]>::len).ok_or_else(|| malformed(path, "expected a list"))
+    })
+}
+
+/// Reads the string at `path`. `*value` is a copy of it.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any; never
+/// waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_string(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut *mut c_char,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    enter(OP, err, || {
+        let out = Out::new(OP, "value", value)?;
+        get(snapshot, path, |document, path| {
+            let string = CString::new(typed_at::<String>(document, path)?);
+            string.map(|string| out.give_text(string)).map_err(|_| malformed(path, "the string contains NUL"))
+        })
+    })
+}
+
+/// Frees a snapshot. NULL is allowed.
+///
+/// Ownership: takes `snapshot`. Threads: any; never waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_free(snapshot: *mut gocore_etcd_config_snapshot) {
+    out::free(snapshot);
+}

@@ -1,0 +1,391 @@
+//! Configuration documents: sources
+//!
+//! A source stores one configuration document: in etcd, where every value has a key of its own, or in a YAML file.
+//!
+//! Documents are JSON objects, as text. Types are kept: 1 is an integer and 1.0 is not. Infinities and NaN, which JSON
+//! lacks, are written as {"$float": "inf"}, {"$float": "-inf"} and {"$float": "nan"}. In etcd, names are stored in
+//! lower case.
+//!
+//! Programs that use the Go package go-core/etcd read and write the same configurations.
+
+pub mod callbacks;
+pub mod change;
+
+use std::ffi::{CString, c_char};
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed, invalid, unreadable};
+use gocore_etcd_core::config::HistoryOptions;
+use gocore_etcd_core::config::engine::CustomSource;
+use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_text, text};
+use crate::common::background::Background;
+use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::CallbackExecutor;
+use crate::common::out::{self, Out, Plain};
+
+/// Options for opening a configuration in etcd.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_config_source_options {
+    /// Set by GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// 1: allow a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
+    /// "billing": loading "billing" returns them too, and saving it deletes them. The Go package behaves the same way.
+    /// 0: refuse such a name.
+    pub allow_nested_name: i32,
+    /// Must be zero.
+    pub reserved: i32,
+    /// 1: each save that changes something records a version; see "Configuration documents: history". 0: none does.
+    pub history: i32,
+    /// Must be zero.
+    pub reserved_2: i32,
+    /// How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else 100.
+    pub history_max_versions: i64,
+    /// How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
+    /// version was recorded with, or else 8 MiB.
+    pub history_max_bytes: i64,
+}
+
+// SAFETY: repr(C), begins with the size; numbers.
+unsafe impl Input for gocore_etcd_config_source_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+}
+
+/// Options for saving a document.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_config_save_options {
+    /// Set by GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// Save only if the stored document still has this revision, which loading or saving has returned. -1: only if
+    /// nothing is stored. If the condition does not hold, the call fails with CONFLICT and nothing changes. 0: save in
+    /// any case. Files have no revisions: for them only 0 and -1 are allowed, anything else is UNSUPPORTED.
+    pub if_revision: i64,
+    /// The message that a source with `history` records, at most 1,024 bytes. Other sources refuse it. NULL: none.
+    pub message: *const c_char,
+}
+
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
+unsafe impl Input for gocore_etcd_config_save_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, if_revision) + size_of::<i64>();
+}
+
+/// Stores one configuration document.
+///
+/// Ownership: freed with gocore_etcd_config_source_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_config_source(ForkGuarded<Arc<SourceShared>>);
+
+impl gocore_etcd_config_source {
+    pub(crate) fn new(location: Location, background: Arc<Background>) -> Self {
+        Self(ForkGuarded::new(Arc::new(SourceShared { location, background })))
+    }
+}
+
+impl Handle for gocore_etcd_config_source {
+    type Shared = SourceShared;
+    fn shared(&self) -> &ForkGuarded<Arc<SourceShared>> {
+        &self.0
+    }
+}
+
+pub(crate) struct SourceShared {
+    pub(crate) location: Location,
+    pub(crate) background: Arc<Background>,
+}
+
+pub(crate) enum Location {
+    Etcd(EtcdSource),
+    File(FileSource),
+    Custom(CustomSource),
+}
+
+impl SourceShared {
+    /// The background of its client. None if it is not in etcd.
+    pub(crate) fn of_client(&self) -> Option<&Arc<Background>> {
+        matches!(self.location, Location::Etcd(_)).then_some(&self.background)
+    }
+
+    pub(crate) fn source(&self) -> Box<dyn Source> {
+        match &self.location {
+            Location::Etcd(source) => Box::new(source.clone()),
+            Location::File(source) => Box::new(source.clone()),
+            Location::Custom(source) => Box::new(source.clone()),
+        }
+    }
+
+    /// The source in etcd for one call, which ends its requests itself.
+    pub(crate) fn in_etcd(&self, op: &'static str, limit: Limit) -> Result<EtcdSource> {
+        match (&self.location, limit.for_request()) {
+            (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
+            (Location::Etcd(source), None) => Ok(source.clone()),
+            (Location::File(_), _) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
+            (Location::Custom(_), _) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
+        }
+    }
+
+    /// The source for one call, and the time limit for waiting. A source in etcd ends its requests itself and then
+    /// knows whether they may have been applied.
+    pub(crate) fn with_limit(&self, limit: Limit) -> (Box<dyn Source>, Limit) {
+        match (&self.location, limit.for_request()) {
+            (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Limit::Never),
+            (Location::Etcd(_), None) => (self.source(), Limit::Never),
+            (Location::File(_) | Location::Custom(_), _) => (self.source(), limit),
+        }
+    }
+}
+
+/// Parses a document that C passes as JSON text.
+pub(crate) fn document(op: &'static str, argument: &str, json: *const c_char) -> Result<Document> {
+    Document::from_json(text(op, argument, json)?).map_err(|error| unreadable(op, argument, &error))
+}
+
+/// A document as text for C. Cannot fail: JSON writes NUL as \u0000.
+pub(crate) fn json(document: &Document) -> CString {
+    CString::new(document.to_json()).unwrap_or_default()
+}
+
+/// The options of a save or a rollback.
+#[derive(Default)]
+pub(crate) struct SaveOptions {
+    /// 0: only if nothing is stored. None: in any case.
+    pub(crate) if_revision: Option<i64>,
+    pub(crate) message: String,
+}
+
+impl SaveOptions {
+    pub(crate) fn read(op: &'static str, options: *const gocore_etcd_config_save_options) -> Result<Self> {
+        let Some(options) = input(op, "options", options)? else { return Ok(Self::default()) };
+        let if_revision = match options.if_revision {
+            0 => None,
+            -1 => Some(0),
+            revision if revision > 0 => Some(revision),
+            revision => return Err(invalid(op, "options.if_revision", format!("{revision} is no revision"))),
+        };
+        let message = optional_text(op, "options.message", options.message)?.unwrap_or_default().to_owned();
+        Ok(Self { if_revision, message })
+    }
+}
+
+/// Where a document is saved, and on which condition.
+pub(crate) struct Save {
+    source: Box<dyn Source>,
+    if_revision: Option<i64>,
+}
+
+impl Save {
+    /// Also returns the time limit for waiting.
+    pub(crate) fn new(
+        op: &'static str,
+        source: &SourceShared,
+        options: *const gocore_etcd_config_save_options,
+        timeout_ms: i64,
+    ) -> Result<(Self, Limit)> {
+        let (SaveOptions { if_revision, message }, limit) = (SaveOptions::read(op, options)?, limit(op, timeout_ms)?);
+        let (source, limit): (Box<dyn Source>, _) = match message.is_empty() {
+            true => source.with_limit(limit),
+            false => (Box::new(source.in_etcd(op, limit)?.with_message(&message)), Limit::Never),
+        };
+        Ok((Self { source, if_revision }, limit))
+    }
+
+    /// The key for errors that name none.
+    pub(crate) fn key(&self) -> String {
+        self.source.name().to_owned()
+    }
+
+    pub(crate) async fn of(self, document: Document) -> Result<i64> {
+        match self.if_revision {
+            None => self.source.save(&document).await,
+            Some(revision) => self.source.save_if(&document, revision).await,
+        }
+    }
+}
+
+fn history_options(op: &'static str, options: &gocore_etcd_config_source_options) -> Result<Option<HistoryOptions>> {
+    must_be_zero(op, "options.reserved_2", options.reserved_2)?;
+    let (is_on, mut history) = (flag(op, "options.history", options.history)?, HistoryOptions::default());
+    // The core refuses 0, and so negative numbers.
+    if options.history_max_versions != 0 {
+        history = history.max_versions(options.history_max_versions.try_into().unwrap_or(0));
+    }
+    if options.history_max_bytes != 0 {
+        history = history.max_bytes(options.history_max_bytes.try_into().unwrap_or(0));
+    }
+    if !is_on && history != HistoryOptions::default() {
+        return Err(invalid(op, "options.history", "must be 1 if a limit of the history is set"));
+    }
+    Ok(is_on.then_some(history))
+}
+
+/// Opens the configuration `name` in etcd, below the client's prefix. `*source` is its source. Sends no request.
+///
+/// Slashes around `name` are ignored, and "" means "config". `options` may be NULL.
+///
+/// Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT, also for a
+/// name with a "/" inside unless `options` allow it. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_open(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    options: *const gocore_etcd_config_source_options,
+    source: *mut *mut gocore_etcd_config_source,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.source";
+    enter(op, err, || {
+        let out = Out::new(op, "source", source)?;
+        let client = handle(op, "client", client)?;
+        let name = text(op, "name", name)?;
+        let mut given = ConfigSourceOptions::default();
+        let mut history = None;
+        if let Some(options) = input(op, "options", options)? {
+            history = history_options(op, &options)?;
+            given.allow_nested_name = flag(op, "options.allow_nested_name", options.allow_nested_name)?;
+            must_be_zero(op, "options.reserved", options.reserved)?;
+        }
+        let source = client.client.config_source_with(name, given)?;
+        let location = Location::Etcd(match history {
+            Some(history) => source.with_history(history)?,
+            None => source,
+        });
+        out.give(gocore_etcd_config_source::new(location, client.background.clone()));
+        Ok(OK)
+    })
+}
+
+/// Opens the configuration in the file `path`/`name`.yaml. `*source` is its source. Reads nothing yet. It needs no
+/// client: callbacks run on threads of the library.
+///
+/// `path`: the directory; "" is the current one. `name`: "" means "config".
+///
+/// Files may have a byte-order mark, be in UTF-16, and have any line endings. Saving replaces the whole file
+/// atomically, so readers never see a part of it. Only the lines of changed values differ afterwards: comments, order
+/// and format stay. A new file can only be read by its owner.
+///
+/// Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT, also for a
+/// name with a "/" inside; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_open_file(
+    path: *const c_char,
+    name: *const c_char,
+    source: *mut *mut gocore_etcd_config_source,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.file";
+    enter(op, err, || {
+        let out = Out::new(op, "source", source)?;
+        let location = Location::File(FileSource::new(text(op, "path", path)?, text(op, "name", name)?)?);
+        let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
+        out.give(gocore_etcd_config_source::new(location, background));
+        Ok(OK)
+    })
+}
+
+/// Reads the document. `*json` is the document. `*revision` (which may be NULL) is its revision: 0 for a file, because
+/// files have no revisions.
+///
+/// If etcd does not answer, a client with `lazy` and `cache_dir` returns the last known document. Save that one only
+/// with the option `if_revision`, or you overwrite what is newer in etcd.
+///
+/// `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file. Cost: one request for
+/// every 1,000 values.
+///
+/// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
+/// INVALID_ARGUMENT; NOT_FOUND if nothing is stored (the Go package deletes the old document before it writes the new
+/// one, so wait a second and load again before acting on this); MALFORMED if a value cannot be parsed, with its key,
+/// line and column; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_load(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    json: *mut *mut c_char,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.load";
+    enter(op, err, || {
+        let (revision, out) = (Plain::new(revision), Out::new(op, "json", json)?);
+        let source = handle(op, "source", source)?;
+        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
+        let document = source.background.wait(op, limit, async move { limited.load().await })?;
+        revision.put(document.revision());
+        out.give_text(self::json(&document));
+        Ok(OK)
+    })
+}
+
+/// Replaces the whole document with `json`, in one revision: readers see either the old document or the new one.
+/// `*revision` (which may be NULL) is that revision; 0 for a file.
+///
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file.
+/// Cost: one request, and one or two more if another client has written in the meantime. If at most 100 values are
+/// stored, only those that differ are written.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT, also for a document that could
+/// not be read back unchanged, such as one with two names that differ only in case; CONFLICT if the condition in
+/// `options` does not hold; RESOURCE_EXHAUSTED if the document is too large for etcd; READ_ONLY; UNAVAILABLE,
+/// DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the document may have been
+/// saved, or may still be; PERMISSION_DENIED; CLOSED. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save(
+    source: *mut gocore_etcd_config_source,
+    json: *const c_char,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.save";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        let source = handle(op, "source", source)?;
+        let document = document(op, "json", json)?;
+        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
+        let key = save.key();
+        let saved = source.background.wait(op, limit, save.of(document));
+        out.put(saved.map_err(|error| given_up(error, limit, &key))?);
+        Ok(OK)
+    })
+}
+
+/// Loads the document of `other`, and saves it in `source`. Unlike JSON text, this keeps how the values were written:
+/// 1.10 stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+///
+/// The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
+///
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of gocore_etcd_config_source_load and
+/// gocore_etcd_config_source_save. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save_from(
+    source: *mut gocore_etcd_config_source,
+    other: *mut gocore_etcd_config_source,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.save";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
+        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
+        let document = other.background.wait(op, load_limit, async move { from.load().await })?;
+        let key = save.key();
+        let saved = source.background.wait(op, save_limit, save.of(document));
+        out.put(saved.map_err(|error| given_up(error, save_limit, &key))?);
+        Ok(OK)
+    })
+}
+
+/// Frees a source. The stored document does not change, and subscriptions to it continue. NULL is allowed.
+///
+/// Ownership: takes `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_free(source: *mut gocore_etcd_config_source) {
+    out::free(source);
+}

@@ -1,0 +1,189 @@
+//! Configuration documents: callbacks
+//!
+//! Watching a configuration, and loading and saving it without blocking.
+
+use std::ffi::{CString, c_char, c_void};
+use std::ptr;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::{CancelToken, Limit};
+use gocore_etcd_core::{Document, Result};
+
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::{Callback, Ready, begin};
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::config::source::change::gocore_etcd_config_change;
+use crate::config::source::{Save, document, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
+
+/// Receives the changes of a document, in order: either `change`, and `problem` is NULL, or `problem`, and `change` is
+/// NULL. Both are borrowed for the call; gocore_etcd_config_change_clone and gocore_etcd_error_clone keep them.
+pub type gocore_etcd_config_watch_callback = Option<
+    extern "C" fn(user_data: *mut c_void, change: *const gocore_etcd_config_change, problem: *const gocore_etcd_error),
+>;
+
+/// Watches the document: `callback` receives the current document first, and then the whole document after every
+/// change. `*subscription` is the subscription.
+///
+/// If the callback was slow or etcd was unavailable, documents may be skipped, but not the newest one. A deletion is
+/// reported after nothing was stored for 1 s, because the Go package deletes the old document before it writes the new
+/// one. While etcd is unavailable, the watch waits. Any other problem is reported once; the last document remains
+/// valid, and the watch continues: MALFORMED for each value that cannot be parsed, with its key, line and column;
+/// PERMISSION_DENIED and similar errors.
+///
+/// The watch continues after gocore_etcd_config_source_free, until the subscription is cancelled or freed.
+/// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
+///
+/// Cost: at most one request for every 1,000 values at first. After that, changes cost no request, and a deletion costs
+/// one.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_watch(
+    source: *mut gocore_etcd_config_source,
+    callback: gocore_etcd_config_watch_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("config.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let source = handle(op, "source", source)?;
+        let changes = stream::unfold(source.source().watch()?, |mut watch| async {
+            // Converted here, so that the callback's thread need not do it.
+            Some((watch.next().await.map(gocore_etcd_config_change::from), watch))
+        });
+        let call = move |user_data, change: Result<_>| match change {
+            Ok(change) => callback(user_data, &change, ptr::null()),
+            Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+        };
+        subscribe(op, &source.background, changes, user, call, |events| out.give(events.into()))
+    })
+}
+
+/// Receives the result of gocore_etcd_config_source_load_async. With GOCORE_ETCD_STATUS_OK `json` is the document,
+/// `revision` its revision, and `err` is NULL. Otherwise `json` is NULL. The callback owns both and must free them with
+/// gocore_etcd_string_free and gocore_etcd_error_free.
+pub type gocore_etcd_config_load_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        json: *mut c_char,
+        revision: i64,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+impl Callback<Document> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut c_char, i64, *mut gocore_etcd_error) {
+    fn call(
+        self,
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        made: Option<Document>,
+        err: *mut gocore_etcd_error,
+    ) {
+        let revision = made.as_ref().map_or(0, Document::revision);
+        self(user_data, status, made.as_ref().map(json).map_or(ptr::null_mut(), CString::into_raw), revision, err);
+    }
+}
+
+/// Receives the result of gocore_etcd_config_source_save_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the
+/// save and `err` is NULL. Otherwise the callback owns `err` and must free it.
+pub type gocore_etcd_config_save_callback = Option<
+    extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, revision: i64, err: *mut gocore_etcd_error),
+>;
+
+/// As gocore_etcd_config_source_load, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_load. At the time limit the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+/// callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_load_async(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_load_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.load_async", callback, (user_data, user_free), err, |op| {
+        let source = handle(op, "source", source)?;
+        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
+        let (limits, key) = ((limit, CancelToken::new()), limited.name().to_owned());
+        let work = async move { limited.load().await };
+        let owner = source.background.clone();
+        Ok(Ready { owner, limits, key, writes: false, work, make: |document, _| document })
+    })
+}
+
+/// As gocore_etcd_config_source_save, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; `json` and `options` are only read during the call; the
+/// callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an
+/// error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
+/// system provides no thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save_async(
+    source: *mut gocore_etcd_config_source,
+    json: *const c_char,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_save_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.save_async", callback, (user_data, user_free), err, |op| {
+        let source = handle(op, "source", source)?;
+        let document = document(op, "json", json)?;
+        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (limits, key) = ((limit, CancelToken::new()), save.key());
+        let owner = source.background.clone();
+        Ok(Ready { owner, limits, key, writes: true, work: save.of(document), make: |revision, _| revision })
+    })
+}
+
+/// As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
+/// possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback
+/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+///
+/// Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
+/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_save_from_async(
+    source: *mut gocore_etcd_config_source,
+    other: *mut gocore_etcd_config_source,
+    options: *const gocore_etcd_config_save_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_config_save_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("config.save_from_async", callback, (user_data, user_free), err, |op| {
+        let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
+        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
+        let limit = if save_limit == Limit::Never { load_limit } else { save_limit };
+        let (owner, limits, key) = (source.background.clone(), (limit, CancelToken::new()), save.key());
+        let work = async move { save.of(from.load().await?).await };
+        Ok(Ready { owner, limits, key, writes: true, work, make: |revision, _| revision })
+    })
+}

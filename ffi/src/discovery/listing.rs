@@ -1,0 +1,173 @@
+//! Discovery: listings
+//!
+//! The results of discovery. Listings are plain values: they belong to no client and outlive it.
+
+use std::ffi::c_char;
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::{Descriptor, Instances};
+
+use crate::common::args::getter;
+use crate::common::error::gocore_etcd_error;
+use crate::common::out::{self, Plain, Text};
+use crate::descriptor::gocore_etcd_instance;
+
+/// The instances of a service, sorted by id.
+///
+/// Ownership: the caller frees a listing that a call or gocore_etcd_instance_listing_clone returned with
+/// gocore_etcd_instance_listing_free. A callback borrows the one that it receives. Threads: any number may read it at
+/// once.
+pub struct gocore_etcd_instance_listing(Arc<Found>);
+
+/// The content, shared by all clones.
+struct Found {
+    instances: Vec<gocore_etcd_instance>,
+    revision: i64,
+    /// The entries that could not be read, with their keys.
+    problems: Vec<(Text, gocore_etcd_error)>,
+}
+
+impl From<Instances> for gocore_etcd_instance_listing {
+    fn from(Instances { instances, revision, problems }: Instances) -> Self {
+        let problems = problems.into_iter().map(|problem| (problem.key.into(), problem.error.into()));
+        let instances = instances.into_iter().map(Into::into).collect();
+        Self(Arc::new(Found { instances, revision, problems: problems.collect() }))
+    }
+}
+
+/// The listing of a view.
+impl From<Vec<Descriptor>> for gocore_etcd_instance_listing {
+    fn from(instances: Vec<Descriptor>) -> Self {
+        Instances { instances, revision: 0, problems: Vec::new() }.into()
+    }
+}
+
+/// The number of instances.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_len(listing: *const gocore_etcd_instance_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.instances.len())
+}
+
+/// The instance at `index`, or NULL beyond the last.
+///
+/// Ownership: borrowed from `listing`; gocore_etcd_instance_clone keeps it. NULL if `listing` is NULL. Threads: any.
+/// Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_instance(
+    listing: *const gocore_etcd_instance_listing,
+    index: usize,
+) -> *const gocore_etcd_instance {
+    getter(listing, ptr::null(), |listing| listing.0.instances.get(index).map_or(ptr::null(), ptr::from_ref))
+}
+
+/// The revision of the store at which the instances were read. 0 for the listing of a view, see
+/// gocore_etcd_service_view_revision.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_revision(listing: *const gocore_etcd_instance_listing) -> i64 {
+    getter(listing, 0, |listing| listing.0.revision)
+}
+
+/// The number of entries that could not be read, because any client with write access can write any value there. For a
+/// view it is 0, and the log reports such entries.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_problems_len(listing: *const gocore_etcd_instance_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.problems.len())
+}
+
+/// Why the entry at `index` of those could not be read (MALFORMED), or NULL beyond the last.
+///
+/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_problem(
+    listing: *const gocore_etcd_instance_listing,
+    index: usize,
+) -> *const gocore_etcd_error {
+    getter(listing, ptr::null(), |listing| {
+        listing.0.problems.get(index).map_or(ptr::null(), |(_, problem)| ptr::from_ref(problem))
+    })
+}
+
+/// The key of the entry at `index` of those that could not be read, or NULL beyond the last. `*len` (which may be NULL)
+/// is its length. Bytes that are not UTF-8 are replaced.
+///
+/// Ownership: text that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_problem_key(
+    listing: *const gocore_etcd_instance_listing,
+    index: usize,
+    len: *mut usize,
+) -> *const c_char {
+    let len = Plain::new(len);
+    getter(listing, ptr::null(), |listing| {
+        listing.0.problems.get(index).map_or(ptr::null(), |(key, _)| key.borrowed(&len))
+    })
+}
+
+/// A second handle of the same listing, for a callback that wants to keep it. The content is shared, not copied.
+/// Returns NULL for NULL.
+///
+/// Ownership: the caller frees the result with gocore_etcd_instance_listing_free. Threads: any. Errors: none. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_clone(
+    listing: *const gocore_etcd_instance_listing,
+) -> *mut gocore_etcd_instance_listing {
+    getter(listing, ptr::null_mut(), |listing| out::given(gocore_etcd_instance_listing(listing.0.clone())))
+}
+
+/// Frees a listing and its instances. Listings that a callback borrows must not be freed. NULL is allowed.
+///
+/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_instance_listing_free(listing: *mut gocore_etcd_instance_listing) {
+    out::free(listing);
+}
+
+/// The names of services, sorted.
+///
+/// Ownership: freed with gocore_etcd_service_listing_free. Threads: any number may read it at once.
+pub struct gocore_etcd_service_listing(Vec<Text>);
+
+impl From<Vec<String>> for gocore_etcd_service_listing {
+    fn from(names: Vec<String>) -> Self {
+        Self(names.into_iter().map(Into::into).collect())
+    }
+}
+
+/// The number of services.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_listing_len(listing: *const gocore_etcd_service_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.len())
+}
+
+/// The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
+///
+/// Ownership: UTF-8 text that lives as long as `listing`. It ends with NUL, and contains further NULs only if another
+/// program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_listing_name(
+    listing: *const gocore_etcd_service_listing,
+    index: usize,
+    len: *mut usize,
+) -> *const c_char {
+    let len = Plain::new(len);
+    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), |name| name.borrowed(&len)))
+}
+
+/// Frees a listing and its names. NULL is allowed.
+///
+/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_listing_free(listing: *mut gocore_etcd_service_listing) {
+    out::free(listing);
+}

@@ -1,0 +1,240 @@
+//! Discovery: a view
+//!
+//! A local list of a service's instances. It is kept up to date in the background, and reading it needs no request.
+//! While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep calling
+//! them.
+
+use std::ffi::{c_char, c_void};
+use std::ptr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
+use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Handle, Input, getter, handle, input, limit, milliseconds, text};
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, wait};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::whole_milliseconds;
+use crate::common::out::{self, Out};
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::descriptor::gocore_etcd_instance;
+use crate::discovery::listing::gocore_etcd_instance_listing;
+
+/// A live list of the instances of a service.
+///
+/// Ownership: freed with gocore_etcd_service_view_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_service_view(ForkGuarded<Arc<ViewShared>>);
+
+pub(crate) struct ViewShared {
+    pub(crate) view: ServiceView,
+    client: Arc<ClientShared>,
+}
+
+impl Handle for gocore_etcd_service_view {
+    type Shared = ViewShared;
+    fn shared(&self) -> &ForkGuarded<Arc<ViewShared>> {
+        &self.0
+    }
+}
+
+/// Creates a view of the service `name`, under the rules of gocore_etcd_discovery_discover. `*view` is the view. It
+/// starts to read in the background at once; gocore_etcd_service_view_wait_synced waits for the result.
+///
+/// Create one view for each service that you call, and keep it: each view is a watch and a copy of the instances.
+///
+/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_discovery_view(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    view: *mut *mut gocore_etcd_service_view,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    gocore_etcd_discovery_view_with(client, name, ptr::null(), view, err)
+}
+
+/// Options of a view.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_view_options {
+    /// Set by GOCORE_ETCD_VIEW_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// When no instance is left in etcd, for how many milliseconds the view goes on showing the last ones: for the day on
+    /// which all instances lose etcd and go on working. Those that have left the list within 30 s before count as the last
+    /// ones. As soon as one is registered again, the list is that of etcd. 0: not at all.
+    pub keep_last_ms: i64,
+}
+
+// SAFETY: repr(C), begins with the size; numbers.
+unsafe impl Input for gocore_etcd_view_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, keep_last_ms) + size_of::<i64>();
+}
+
+/// As gocore_etcd_discovery_view, with options. `options` may be NULL.
+///
+/// Ownership: the caller frees `*view` and `*err`; `options` are only read during the call. Threads: any; never waits.
+/// Errors: INVALID_ARGUMENT; CLOSED. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_discovery_view_with(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    options: *const gocore_etcd_view_options,
+    view: *mut *mut gocore_etcd_service_view,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "discovery.view";
+    enter(op, err, || {
+        let out = Out::new(op, "view", view)?;
+        let client = handle(op, "client", client)?;
+        let name = text(op, "name", name)?;
+        let keep_last = match input(op, "options", options)? {
+            Some(given) => milliseconds(op, "options.keep_last_ms", given.keep_last_ms)?,
+            None => Duration::ZERO,
+        };
+        let view = client.client.service_view_with(name, ViewOptions { keep_last })?;
+        out.give(gocore_etcd_service_view(ForkGuarded::new(Arc::new(ViewShared { view, client }))));
+        Ok(OK)
+    })
+}
+
+/// Reads from the view. Returns `zero` for NULL and in a forked child.
+pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, of: impl FnOnce(&ServiceView) -> R) -> R {
+    getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| of(&shared.view)))
+}
+
+/// The last known instances. Empty before the first read.
+///
+/// Ownership: the caller frees the result with gocore_etcd_instance_listing_free. It does not change later, and
+/// outlives `view`. NULL if `view` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_instances(
+    view: *const gocore_etcd_service_view,
+) -> *mut gocore_etcd_instance_listing {
+    read(view, ptr::null_mut(), |view| out::given(view.instances().into()))
+}
+
+/// Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
+/// random instance, so that the clients of a fleet do not all call the same instance first.
+///
+/// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
+/// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service_view) -> *mut gocore_etcd_instance {
+    read(view, ptr::null_mut(), |view| view.pick().map_or(ptr::null_mut(), |instance| out::given(instance.into())))
+}
+
+/// The revision of the store up to which the view contains all changes of the service. 0 before the first read.
+///
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_service_view) -> i64 {
+    read(view, 0, ServiceView::revision)
+}
+
+/// For how many milliseconds changes may have been missing from the view. It is 0 while changes arrive as they happen.
+/// While etcd is unavailable, it counts from the loss of the connection; before the first read, from the creation of
+/// the view.
+///
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_view) -> i64 {
+    read(view, 0, |view| whole_milliseconds(view.age()))
+}
+
+/// Whether etcd has no instance of the service any more, and the view shows the last ones, as `keep_last_ms` of its
+/// options says.
+///
+/// Ownership: borrows `view`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
+/// child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_keeps_last(view: *const gocore_etcd_service_view) -> bool {
+    read(view, false, ServiceView::keeps_last)
+}
+
+/// Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the
+/// first read, even if there are none. While etcd is unavailable, it keeps waiting.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+///
+/// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+/// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
+/// to the service: the view keeps trying; CLOSED. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_wait_synced(
+    view: *mut gocore_etcd_service_view,
+    min_instances: usize,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "service_view.wait_synced";
+    enter(op, err, || {
+        let shared = handle(op, "view", view)?;
+        let limit = limit(op, timeout_ms)?;
+        let cancel = cancel_token(op, cancel)?;
+        let view = shared.view.clone();
+        let synced = async move { view.wait_synced(min_instances).await };
+        wait(&shared.client.runtime(op)?, op, limit, cancel, synced)
+            .map_err(|error| or_key(error, key_of(&shared.view)))?;
+        Ok(OK)
+    })
+}
+
+/// Receives the instances of a view. If etcd denies access to the service (PERMISSION_DENIED, UNAUTHENTICATED and
+/// similar errors), `problem` is the error and `instances` is NULL; the view keeps trying. Otherwise `problem` is NULL.
+/// Both are borrowed for the call; gocore_etcd_instance_listing_clone keeps the instances.
+pub type gocore_etcd_view_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        instances: *const gocore_etcd_instance_listing,
+        problem: *const gocore_etcd_error,
+    ),
+>;
+
+/// Runs `callback` with the instances as soon as they were read, and then whenever they have changed. `*subscription`
+/// is the subscription.
+///
+/// A slow callback only receives the newest instances. The subscription continues after gocore_etcd_service_view_free,
+/// until it is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that. `user_free`
+/// runs when it has ended.
+///
+/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
+/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_on_change(
+    view: *mut gocore_etcd_service_view,
+    callback: gocore_etcd_view_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("service_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let shared = handle(op, "view", view)?;
+        let changes =
+            stream::unfold(shared.view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
+        let call = move |user_data, instances: Result<Vec<Descriptor>>| match instances {
+            Ok(instances) => callback(user_data, &instances.into(), ptr::null()),
+            Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+        };
+        subscribe(op, &shared.client, changes, user, call, |events| out.give(events.into()))
+    })
+}
+
+/// Frees a view, which ends it. NULL is allowed.
+///
+/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_service_view_free(view: *mut gocore_etcd_service_view) {
+    out::free(view);
+}

@@ -1,0 +1,206 @@
+//! Election: callbacks
+//!
+//! Campaigning and resigning without blocking, a callback for the loss of a leadership, and observing who leads.
+
+use std::ffi::{c_char, c_void};
+use std::ptr;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::current;
+use gocore_etcd_core::{Observation, Result};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{handle, limit, text};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::callback::user_data::UserData;
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::client_shared::ClientShared;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held;
+use crate::common::held::loss::{self, gocore_etcd_lost_callback};
+use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::out::Out;
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::election::leader::gocore_etcd_leader;
+use crate::election::{Candidate, gocore_etcd_election_options};
+
+/// Receives the result of gocore_etcd_election_campaign_async. With GOCORE_ETCD_STATUS_OK `leadership` is the
+/// leadership and `err` is NULL. Otherwise `leadership` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_leadership_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        leadership: *mut gocore_etcd_leadership,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// Receives the leaders of an election, in the order in which they led. `leader` is NULL if nobody leads. If the leader
+/// cannot be read, `leader` is NULL too, and `problem` says why: its identity is not UTF-8 (MALFORMED), or etcd denies
+/// access (PERMISSION_DENIED, UNAUTHENTICATED). The observation continues after a problem. Both are borrowed for the
+/// call; gocore_etcd_leader_clone keeps a leader.
+pub type gocore_etcd_leader_callback =
+    Option<extern "C" fn(user_data: *mut c_void, leader: *const gocore_etcd_leader, problem: *const gocore_etcd_error)>;
+
+/// The same without NULL.
+type LeaderCallback =
+    extern "C" fn(user_data: *mut c_void, leader: *const gocore_etcd_leader, problem: *const gocore_etcd_error);
+
+/// As gocore_etcd_election_campaign, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_election_campaign. The callback receives CANCELLED after cancellation,
+/// DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the leadership was won
+/// first. The client's handle may be freed while the call is in flight.
+///
+/// Ownership: the callback owns its leadership and error; `user_data` is given back by `user_free` after the callback,
+/// or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+/// callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_election_campaign_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_char,
+    identity: *const c_char,
+    options: *const gocore_etcd_election_options,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+    callback: gocore_etcd_leadership_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("election.campaign_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let candidate = Candidate::read(op, key, identity, options)?;
+        let limits = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let work = candidate.campaign(op, &client)?;
+        Ok(Ready { owner: client, limits, key: candidate.key, writes: false, work, make: gocore_etcd_leadership::new })
+    })
+}
+
+/// As gocore_etcd_leadership_resign, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns. The leadership counts as not held as soon as the call begins.
+///
+/// The other parameters are those of gocore_etcd_leadership_resign.
+///
+/// Ownership: borrows `leadership`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_resign_async(
+    leadership: *mut gocore_etcd_leadership,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("leadership.resign_async", callback, (user_data, user_free), err, |op| {
+        let leadership = handle(op, "leadership", leadership)?;
+        let (resigned, limit) = (leadership.held.clone(), limit(op, timeout_ms)?);
+        let work = async move { resigned.resign().await };
+        Ok(held::change_async(op, &leadership.client, leadership.held.key(), limit, work))
+    })
+}
+
+/// Runs `callback` once when the leadership is lost, or at once if it has already been lost. It does not run when the
+/// leadership is given back (by gocore_etcd_leadership_resign, by freeing it, by closing the client); the subscription
+/// ends then. `*subscription` is the subscription.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. The subscription does not keep the leadership held. Errors: INVALID_ARGUMENT;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_on_lost(
+    leadership: *mut gocore_etcd_leadership,
+    callback: gocore_etcd_lost_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("leadership.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let leadership = handle(op, "leadership", leadership)?;
+        loss::on_lost(op, &leadership, callback, user, out)
+    })
+}
+
+/// Observes who leads `key`: `callback` receives the current leader, or that nobody leads, and then every change. A
+/// proclamation is a change with the same token. `*subscription` is the subscription. The caller need not be a
+/// candidate, and the election need not have had one.
+///
+/// Leaders that no longer lead may be skipped if the callback was slow or etcd was unavailable, but an earlier leader
+/// never follows a later one. After the cluster was restored from a backup this starts anew, and a leader with a lower
+/// token may follow. While etcd is unavailable, the observation waits, and gocore_etcd_subscription_is_current is
+/// false. It continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
+/// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when it has ended.
+///
+/// Cost: one read for every 1,000 candidates, and one message whenever a candidate joins, proclaims or leaves. The
+/// first watch or observation of a client opens a stream, which the others share.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_election_observe(
+    client: *mut gocore_etcd_client,
+    key: *const c_char,
+    callback: gocore_etcd_leader_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("election.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let client = handle(op, "client", client)?;
+        let key = text(op, "key", key)?;
+        let observation = client.client.observe(key)?;
+        tell(op, &client, observation, callback, user, out)
+    })
+}
+
+/// Observes who leads this leadership's election, also after the leadership has ended. As gocore_etcd_election_observe,
+/// but without the key below the prefix. `*subscription` is the subscription; it does not keep the leadership held.
+///
+/// Cost: that of gocore_etcd_election_observe.
+///
+/// Ownership: borrows `leadership`, which may be freed; the caller frees `*subscription` (which ends it) and `*err`;
+/// `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_observe(
+    leadership: *mut gocore_etcd_leadership,
+    callback: gocore_etcd_leader_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("leadership.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let leadership = handle(op, "leadership", leadership)?;
+        tell(op, &leadership.client, leadership.held.observe()?, callback, user, out)
+    })
+}
+
+/// Starts the subscription that passes the leaders to `callback`.
+fn tell(
+    op: &'static str,
+    client: &ClientShared,
+    observation: Observation,
+    callback: LeaderCallback,
+    user: UserData,
+    out: Out<gocore_etcd_subscription>,
+) -> Result<()> {
+    let call = move |user_data, leader: Result<Option<_>>| match leader {
+        Ok(leader) => callback(user_data, leader.as_ref().map_or(ptr::null(), ptr::from_ref), ptr::null()),
+        Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+    };
+    let is_current = current(&observation);
+    let leaders = stream::unfold(observation, |mut observation| async {
+        Some((observation.next().await.map(|leader| leader.map(gocore_etcd_leader::from)), observation))
+    });
+    let give = |events| out.give(gocore_etcd_subscription::observing(events, is_current));
+    subscribe(op, client, leaders, user, call, give)
+}

@@ -1,0 +1,315 @@
+//! Election: a candidacy
+//!
+//! Campaigning in the background, for services that serve whether they lead or not. A candidacy enters the queue and
+//! leads; when it loses its place or the leadership, it enters the queue again, until it resigns.
+
+use std::ffi::{CString, c_char, c_void};
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, candidacy_news};
+use gocore_etcd_core::{Candidacy, CandidacyState, Result};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Handle, getter, handle, limit};
+use crate::common::callback::completion::begin;
+use crate::common::callback::stream::subscribe;
+use crate::common::callback::user_data::UserData;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::Events;
+use crate::common::held;
+use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::out::{self, Out};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+use crate::election::{Candidate, gocore_etcd_election_options};
+
+/// It campaigns and does not lead yet.
+pub const GOCORE_ETCD_CANDIDACY_WAITING: i32 = 1;
+/// It leads.
+pub const GOCORE_ETCD_CANDIDACY_LEADING: i32 = 2;
+/// It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
+/// somebody deleted its key. It enters the queue again, at the end, as soon as it can.
+pub const GOCORE_ETCD_CANDIDACY_LOST: i32 = 3;
+/// It has ended, because it resigned or its client was closed. No other state follows.
+pub const GOCORE_ETCD_CANDIDACY_RESIGNED: i32 = 4;
+
+/// A candidacy in the background.
+///
+/// Ownership: freed with gocore_etcd_candidacy_free, also inside its own callback; it keeps its client alive. Threads:
+/// any number at once.
+pub struct gocore_etcd_candidacy {
+    shared: ForkGuarded<Arc<CandidacyShared>>,
+    key: CString,
+}
+
+pub(crate) struct CandidacyShared {
+    key: String,
+    candidacy: Candidacy,
+    client: Arc<ClientShared>,
+    events: Arc<Events>,
+}
+
+impl Handle for gocore_etcd_candidacy {
+    type Shared = CandidacyShared;
+    fn shared(&self) -> &ForkGuarded<Arc<CandidacyShared>> {
+        &self.shared
+    }
+}
+
+/// Freeing the handle ends its callbacks. A forked child has none.
+impl Drop for gocore_etcd_candidacy {
+    fn drop(&mut self) {
+        if let Ok(shared) = self.shared.get("candidacy.free") {
+            shared.events.cancel();
+        }
+    }
+}
+
+/// Receives the state of a candidacy: first the current one, then every change, in order. `state` is one of
+/// GOCORE_ETCD_CANDIDACY_…. While it waits, `place` is the number of candidates ahead, see gocore_etcd_candidacy_place.
+/// While it leads, `token` is the fencing token.
+///
+/// `problem` is not NULL if campaigning fails for a reason that does not pass by itself (PERMISSION_DENIED,
+/// UNAUTHENTICATED, RESOURCE_EXHAUSTED …). Each failure is reported once, with the previous `state`, and campaigning
+/// continues. `problem` is borrowed for the call.
+pub type gocore_etcd_candidacy_callback = Option<
+    extern "C" fn(user_data: *mut c_void, state: i32, place: u64, token: i64, problem: *const gocore_etcd_error),
+>;
+
+/// Campaigns for the leadership of `key` in the background. `*candidacy` is the candidacy, and `callback` (which may be
+/// NULL) receives its state.
+///
+/// `key`, `identity` and `options` are those of gocore_etcd_election_campaign. A campaign that fails is tried again
+/// after at most 2 s. A slow callback may miss states, but between two leaderships it always receives one without
+/// leadership. After RESIGNED it is not called again. gocore_etcd_client_close resigns, and no callback begins after
+/// that. `user_free` runs when everything has ended.
+///
+/// Cost: that of gocore_etcd_election_campaign, plus one read to count the candidates ahead when there are any. It
+/// sends nothing while it waits.
+///
+/// Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_election_candidacy(
+    client: *mut gocore_etcd_client,
+    key: *const c_char,
+    identity: *const c_char,
+    options: *const gocore_etcd_election_options,
+    callback: gocore_etcd_candidacy_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    candidacy: *mut *mut gocore_etcd_candidacy,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "election.candidacy";
+    // Dropped after any failure below, which runs `user_free`.
+    let user = UserData::new(user_data, user_free);
+    enter(op, err, move || {
+        let out = Out::new(op, "candidacy", candidacy)?;
+        let client = handle(op, "client", client)?;
+        let Candidate { key, identity, ttl, .. } = Candidate::read(op, key, identity, options)?;
+        let begun = client.client.candidacy(&key, &identity, ttl)?;
+        let full = begun.key().to_owned();
+        // Cannot fail: the core refuses names with NUL.
+        let key = CString::new(full.as_str()).unwrap_or_default();
+        let news = candidacy_news(&begun);
+        let mut state = CandidacyState::Waiting { place: None };
+        let call = move |user_data, news: Result<CandidacyState>| {
+            let Some(callback) = callback else { return };
+            let (problem, now) = match news {
+                Ok(now) => (None, now),
+                Err(problem) => (Some(gocore_etcd_error::from(problem)), state),
+            };
+            state = now;
+            let problem = problem.as_ref().map_or(ptr::null(), ptr::from_ref);
+            callback(user_data, number(state), place(state), token(state), problem);
+        };
+        subscribe(op, &client, news, user, call, |events| {
+            events.make_urgent();
+            let shared = CandidacyShared { key: full, candidacy: begun, client: client.clone(), events };
+            out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
+        })?;
+        Ok(OK)
+    })
+}
+
+fn number(state: CandidacyState) -> i32 {
+    match state {
+        CandidacyState::Leading { .. } => GOCORE_ETCD_CANDIDACY_LEADING,
+        CandidacyState::Lost => GOCORE_ETCD_CANDIDACY_LOST,
+        CandidacyState::Resigned => GOCORE_ETCD_CANDIDACY_RESIGNED,
+        // Waiting, and any state that a newer core adds: it does not lead.
+        _ => GOCORE_ETCD_CANDIDACY_WAITING,
+    }
+}
+
+fn place(state: CandidacyState) -> u64 {
+    match state {
+        CandidacyState::Waiting { place } => place.unwrap_or(0),
+        _ => 0,
+    }
+}
+
+fn token(state: CandidacyState) -> i64 {
+    match state {
+        CandidacyState::Leading { token } => token,
+        _ => 0,
+    }
+}
+
+/// Reads the current state. Returns `zero` for NULL and in a forked child.
+fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, of: impl FnOnce(&Candidacy) -> T) -> T {
+    getter(candidacy, zero, |candidacy| candidacy.shared.get("candidacy").map_or(zero, |shared| of(&shared.candidacy)))
+}
+
+/// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
+/// elections take the key below the prefix.
+///
+/// Ownership: text that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candidacy) -> *const c_char {
+    getter(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
+}
+
+/// The current state: one of GOCORE_ETCD_CANDIDACY_…. LEADING is as exact as gocore_etcd_leadership_is_leader.
+///
+/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_candidacy) -> i32 {
+    read(candidacy, 0, |candidacy| number(candidacy.state()))
+}
+
+/// How many candidates are ahead in the queue while it waits: 1 when only the leader is. 0 until it has entered the
+/// queue and counted them, and when it does not wait. This is an upper bound: they are counted once, including keys
+/// that belong to longer names, and after that the number drops by one whenever the direct predecessor leaves.
+///
+/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_candidacy) -> u64 {
+    read(candidacy, 0, |candidacy| place(candidacy.state()))
+}
+
+/// The fencing token while it leads, as gocore_etcd_leadership_token returns it. Otherwise 0.
+///
+/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_candidacy) -> i64 {
+    read(candidacy, 0, |candidacy| token(candidacy.state()))
+}
+
+/// Whether it leads now. This read compares clocks itself, see gocore_etcd_leadership_is_leader.
+///
+/// Ownership: borrows `candidacy`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
+/// forked child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_candidacy) -> bool {
+    read(candidacy, false, |candidacy| token(candidacy.state()) != 0)
+}
+
+/// The leadership while it leads, else NULL. Resigning the leadership ends the candidacy. Freeing the returned handle
+/// changes nothing, because the candidacy holds the leadership too. If the candidacy is freed first, the leadership
+/// continues until this handle is freed.
+///
+/// Ownership: the caller frees the result with gocore_etcd_leadership_free; NULL if `candidacy` is NULL. Threads: any;
+/// never waits. Errors: none; NULL in a forked child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_leadership(
+    candidacy: *const gocore_etcd_candidacy,
+) -> *mut gocore_etcd_leadership {
+    getter(candidacy, ptr::null_mut(), |candidacy| {
+        let Ok(shared) = candidacy.shared.get("candidacy.leadership") else { return ptr::null_mut() };
+        let leadership = shared.candidacy.leadership();
+        leadership.map_or(ptr::null_mut(), |leadership| {
+            out::given(gocore_etcd_leadership::new(leadership, shared.client.clone()))
+        })
+    })
+}
+
+/// Ends the candidacy: gives the leadership back, or leaves the queue in the background. It no longer leads as soon as
+/// the call begins. Idempotent. The handle must still be freed.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
+/// INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then given back in the
+/// background, and another call waits for that; CLOSED. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_resign(
+    candidacy: *mut gocore_etcd_candidacy,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "candidacy.resign";
+    enter(op, err, || {
+        let candidacy = handle(op, "candidacy", candidacy)?;
+        let resigned = candidacy.clone();
+        let resigned = async move { resigned.candidacy.resign().await };
+        held::change(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
+    })
+}
+
+/// As gocore_etcd_candidacy_resign, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns. The candidacy no longer leads as soon as the call begins.
+///
+/// The other parameters are those of gocore_etcd_candidacy_resign.
+///
+/// Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_resign_async(
+    candidacy: *mut gocore_etcd_candidacy,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
+        let candidacy = handle(op, "candidacy", candidacy)?;
+        let (resigned, limit) = (candidacy.clone(), limit(op, timeout_ms)?);
+        let work = async move { resigned.candidacy.resign().await };
+        Ok(held::change_async(op, &candidacy.client, &candidacy.key, limit, work))
+    })
+}
+
+/// Ends the callbacks of a candidacy, but not the candidacy. Waits until a running callback has returned and
+/// `user_free` has run, which may happen on this thread.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+///
+/// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`
+/// (the work of gocore_etcd_election_run is not a callback); blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a
+/// callback or a `user_free`, and nothing is done then; DEADLINE_EXCEEDED if a callback still runs, but no further one
+/// begins. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
+    candidacy: *mut gocore_etcd_candidacy,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "candidacy.cancel_wait";
+    enter(op, err, || {
+        let candidacy = handle(op, "candidacy", candidacy)?;
+        let limit = limit(op, timeout_ms)?;
+        candidacy.events.cancel_wait(op, limit).map(|()| OK)
+    })
+}
+
+/// Frees a candidacy, which ends it and its callbacks in the background: no callback begins after this has returned. A
+/// leadership from gocore_etcd_candidacy_leadership lives until its handle is freed too. gocore_etcd_client_close waits
+/// until everything has been given back. NULL is allowed.
+///
+/// Ownership: takes `candidacy`; `user_data` is given back once no callback runs. Threads: any, also inside its own
+/// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
+    out::free(candidacy);
+}

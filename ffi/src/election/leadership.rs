@@ -1,0 +1,224 @@
+//! Election: a leadership
+//!
+//! What a leader can do: check whether it still leads, proclaim an identity, write with a guard, and resign.
+
+use std::ffi::{CString, c_char, c_void};
+
+use gocore_etcd_core::bridge::or_key;
+
+use crate::common::args::{getter, handle, limit, text};
+use crate::common::cancel::gocore_etcd_cancel_token;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::loss;
+use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::held::{self};
+use crate::common::out::{self, Out, Plain};
+use crate::election::leader::gocore_etcd_leader;
+use crate::kv::{Put, gocore_etcd_put_options};
+
+/// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
+/// elections take the key below the prefix, so they would treat this one as another election.
+/// gocore_etcd_leadership_leader and gocore_etcd_leadership_observe need no key.
+///
+/// Ownership: text that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_key(leadership: *const gocore_etcd_leadership) -> *const c_char {
+    getter(leadership, std::ptr::null(), |leadership| leadership.0.key.as_ptr())
+}
+
+/// The identity of this leader: what it proclaimed last; before that, the identity it campaigned with. `*identity` is a
+/// copy, because the identity can change.
+///
+/// Ownership: the caller frees `*identity` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
+/// INVALID_ARGUMENT. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_identity(
+    leadership: *const gocore_etcd_leadership,
+    identity: *mut *mut c_char,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.identity";
+    enter(op, err, || {
+        let out = Out::new(op, "identity", identity)?;
+        let leadership = handle(op, "leadership", leadership)?;
+        // Cannot fail: the core refuses identities with NUL.
+        out.give_text(CString::new(&*leadership.held.identity()).unwrap_or_default());
+        Ok(OK)
+    })
+}
+
+/// The fencing token. It increases strictly from leader to leader of this key, until the cluster is restored from a
+/// backup. Pass it to systems that can refuse a lower one.
+///
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_token(leadership: *const gocore_etcd_leadership) -> i64 {
+    getter(leadership, 0, |leadership| leadership.0.token)
+}
+
+/// Whether this leadership is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
+///
+/// Ownership: borrows `leadership`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
+/// forked child. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etcd_leadership) -> bool {
+    getter(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
+}
+
+/// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer held.
+/// Less than half of the TTL means that renewals are overdue.
+///
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etcd_leadership) -> i64 {
+    getter(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
+}
+
+/// Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
+/// gocore_etcd_leadership_resign has given it back.
+///
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_etcd_leadership) -> i32 {
+    getter(leadership, 0, |leadership| loss::loss_reason("leadership.loss_reason", &leadership.0.shared))
+}
+
+/// Waits until this leadership is no longer held, because it was lost or resigned.
+///
+/// Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
+/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
+/// no limit. `cancel` may be NULL.
+///
+/// Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
+/// blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_wait_lost(
+    leadership: *mut gocore_etcd_leadership,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.wait_lost";
+    enter(op, err, || loss::wait_lost(op, handle(op, "leadership", leadership)?, timeout_ms, cancel))
+}
+
+/// Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied one
+/// at a time, in the order of the calls.
+///
+/// `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request timeout, which is also the
+/// maximum. Cost: one request, one proposal; one more after a proclamation that failed.
+///
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
+/// this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
+/// gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the next proclamation
+/// settles it; CLOSED. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_proclaim(
+    leadership: *mut gocore_etcd_leadership,
+    identity: *const c_char,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.proclaim";
+    enter(op, err, || {
+        let leadership = handle(op, "leadership", leadership)?;
+        let identity = text(op, "identity", identity)?.to_owned();
+        let speaker = leadership.held.clone();
+        let proclaimed = async move { speaker.proclaim(&identity).await };
+        held::change(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
+    })
+}
+
+/// Gives the leadership back, and the next candidate leads at once. The leadership counts as not held as soon as the
+/// call begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
+/// leadership is then given back in the background, and another call waits for that; CLOSED. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_resign(
+    leadership: *mut gocore_etcd_leadership,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.resign";
+    enter(op, err, || {
+        let leadership = handle(op, "leadership", leadership)?;
+        let resigned = leadership.held.clone();
+        held::change(op, &leadership.client, leadership.held.key(), timeout_ms, async move { resigned.resign().await })
+    })
+}
+
+/// Returns the current leader of this leadership's election, which may be this or another candidate. It also works
+/// after the leadership has ended. As gocore_etcd_election_leader, but without the key below the prefix. `*leader` is
+/// the leader, or NULL if nobody leads, which is GOCORE_ETCD_STATUS_OK too.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
+///
+/// Ownership: borrows `leadership`; the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of
+/// gocore_etcd_election_leader. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_leader(
+    leadership: *mut gocore_etcd_leadership,
+    timeout_ms: i64,
+    leader: *mut *mut gocore_etcd_leader,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.leader";
+    enter(op, err, || {
+        let out = Out::new(op, "leader", leader)?;
+        let leadership = handle(op, "leadership", leadership)?;
+        let limit = limit(op, timeout_ms)?;
+        let asking = leadership.held.clone();
+        let found = leadership.client.wait(op, limit, async move { asking.leader().await });
+        if let Some(found) = found.map_err(|error| or_key(error, leadership.held.key()))? {
+            out.give(found.into());
+        }
+        Ok(OK)
+    })
+}
+
+/// Writes a key (absolute, as in gocore_etcd_kv_put) if this leadership is still held when etcd applies the write.
+/// `*revision` (which may be NULL) is the revision of the write.
+///
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
+///
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: LOST if the
+/// leadership is not held, according to this client or to etcd: nothing was written then, unless
+/// gocore_etcd_error_maybe_applied is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_put(
+    leadership: *mut gocore_etcd_leadership,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_put_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leadership.put";
+    enter(op, err, || {
+        let out = Plain::new(revision);
+        let leadership = handle(op, "leadership", leadership)?;
+        let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
+        put.guarded(op, &leadership, &out)
+    })
+}
+
+/// Frees a leadership. If it is held, it is given back in the background; gocore_etcd_client_close waits for that. NULL
+/// is allowed.
+///
+/// Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_free(leadership: *mut gocore_etcd_leadership) {
+    out::free(leadership);
+}

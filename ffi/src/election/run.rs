@@ -1,0 +1,189 @@
+//! Election: work that the leader does
+//!
+//! Starts the program's work when this candidate leads, stops it when the leadership is lost, and then campaigns again.
+
+use std::ffi::{c_char, c_void};
+use std::sync::Arc;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::{Limit, Operation, RestartBackoff, invalid};
+use gocore_etcd_core::{Candidacy, ErrorKind, Leadership, Result};
+
+use self::state::{RunState, Turn};
+use crate::client::gocore_etcd_client;
+use crate::common::args::handle;
+use crate::common::background::Pending;
+use crate::common::callback::user_data::UserData;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::Events;
+use crate::common::executor::{CallbackExecutor, OwnThread};
+use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::out::Out;
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::election::{Candidate, gocore_etcd_election_options};
+
+mod state;
+
+/// The work returns this to resign, let others lead and campaign again. If it has led for less than 2 s, there is a
+/// pause before that.
+pub const GOCORE_ETCD_RUN_AGAIN: i32 = 0;
+/// The work returns this to resign and end the run. Any other number has the same effect.
+pub const GOCORE_ETCD_RUN_DONE: i32 = 1;
+
+/// Does the work. It is called when this candidate leads, on a thread of its own. When it returns, the leadership ends,
+/// and its result, one of GOCORE_ETCD_RUN_…, says how to continue. `leadership` is borrowed for the call, for its
+/// token, guarded writes and proclamations. Work that resigns the leadership itself is not stopped for that.
+pub type gocore_etcd_run_start_callback =
+    Option<extern "C" fn(user_data: *mut c_void, leadership: *mut gocore_etcd_leadership) -> i32>;
+
+/// Asks the work to return soon, because the leadership with this fencing token is lost or the run is to end. It is
+/// called on another thread, at most once for each call of the work. The work may not have done anything yet, or may be
+/// returning at the same time: `stop` is only sure to have returned before the next call of the work and before
+/// `user_free`. So it may only use data that lives until `user_free`, and no local variables of the work. It is best to
+/// store `token`, so that the work can compare it with its own.
+pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_void, token: i64)>;
+
+/// Campaigns for the leadership of `key` in the background, and calls `start`, which does the work, whenever it leads.
+/// When the leadership is lost, `stop` is called, so that the work returns. Then it campaigns again, until the work
+/// returns GOCORE_ETCD_RUN_DONE or the run is cancelled. `*subscription` is the subscription that represents the run.
+///
+/// `key`, `identity` and `options` are those of gocore_etcd_election_campaign. There is never more than one call of
+/// `start`: until it has returned, this candidate does not campaign. How soon it returns after `stop` is up to the
+/// program. Until then gocore_etcd_leadership_is_leader says whether the leadership is still held, and if it is not,
+/// etcd refuses guarded writes. A campaign that fails is tried again after at most 2 s, and the log reports it. If the
+/// work returns GOCORE_ETCD_RUN_AGAIN within 2 s of its start, there is a pause before the next campaign: 50 ms at
+/// first, then twice as long each time, at most 2 s (±10 %).
+///
+/// The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
+/// gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
+/// is kept until the work has returned. Only closing the client gives it back at once. `user_free` runs when everything
+/// has ended.
+///
+/// `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
+/// belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process that they start
+/// inherits blocked signals: the first page of this header shows how to unblock them.
+///
+/// Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
+///
+/// Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is given back by
+/// `user_free` after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors:
+/// INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs.
+/// Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_election_run(
+    client: *mut gocore_etcd_client,
+    key: *const c_char,
+    identity: *const c_char,
+    options: *const gocore_etcd_election_options,
+    start: gocore_etcd_run_start_callback,
+    stop: gocore_etcd_run_stop_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "election.run";
+    // Dropped after any failure below, which runs `user_free`.
+    let user = UserData::new(user_data, user_free);
+    enter(op, err, move || {
+        let out = Out::new(op, "subscription", subscription)?;
+        let client = handle(op, "client", client)?;
+        let candidate = Candidate::read(op, key, identity, options)?;
+        let start = start.ok_or_else(|| invalid(op, "start", "must not be NULL"))?;
+        let stop = stop.ok_or_else(|| invalid(op, "stop", "must not be NULL"))?;
+        let runtime = client.runtime(op)?;
+        let pending = Pending::begin_work(&client, op)?;
+        let thread = OwnThread::start(op, "gocore-etcd-run")?;
+        let (state, work) = RunState::new(start, stop, user, pending);
+        let run = Run { state, candidate, client: client.clone() };
+        // Before the subscription is created, so that this call returns the errors of the core.
+        let first = run.campaign()?;
+        let events = Events::new(CallbackExecutor::Own(thread), work);
+        out.give(events.clone().into());
+        let (cancelled, ended) = (events.cancelled().clone(), events.clone());
+        let work = async move { run.until_done(first, &events).await };
+        Operation::start(&runtime, op, Limit::Never, cancelled, work, move |_: Result<()>| ended.cancel());
+        Ok(OK)
+    })
+}
+
+/// The pauses after short leaderships. A leadership of at least `MAX_PAUSE` is not short.
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+
+/// A run, as one operation. It uses candidacies instead of the core's `run_as_leader`, which stops work by dropping its
+/// future and campaigns again at once. Work in C only ends when it returns, and until then this candidate must not lead
+/// again.
+struct Run {
+    state: Arc<RunState>,
+    candidate: Candidate,
+    client: Arc<ClientShared>,
+}
+
+impl Run {
+    fn campaign(&self) -> Result<Candidacy> {
+        let Candidate { key, identity, ttl, .. } = &self.candidate;
+        self.client.client.candidacy(key, identity, *ttl)
+    }
+
+    async fn until_done(&self, first: Candidacy, events: &Arc<Events>) -> Result<()> {
+        let mut candidacy = first;
+        let mut backoff = RestartBackoff::new(MIN_PAUSE, MAX_PAUSE);
+        loop {
+            let leadership = wait_until_leading(candidacy).await?;
+            backoff.begin();
+            if self.lead(leadership, events).await != GOCORE_ETCD_RUN_AGAIN {
+                return Ok(());
+            }
+            // Otherwise work that fails at once would use up leaderships as fast as etcd grants them.
+            tokio::select! {
+                () = self.client.closing.cancelled() => {}
+                () = backoff.end() => {}
+            }
+            candidacy = self.campaign()?;
+        }
+    }
+
+    /// Runs the work under one leadership. If the future is dropped, the work is asked to stop, and the leadership is
+    /// given back when it returns.
+    async fn lead(&self, leadership: Arc<Leadership>, events: &Arc<Events>) -> i32 {
+        let loss = leadership.loss();
+        // If the leadership was given back, either the work has resigned or the client is closing, which is checked
+        // separately.
+        let lost = async {
+            if !loss.await {
+                std::future::pending().await
+            }
+        };
+        let mut turn = Turn::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
+        events.wake();
+        let result = tokio::select! {
+            biased;
+            result = turn.returned() => result,
+            () = lost => turn.stopped().await,
+            () = self.client.closing.cancelled() => turn.stopped().await,
+        };
+        if let Err(error) = leadership.resign().await {
+            // It was lost, or etcd is unavailable. In that case it is given back in the background.
+            tracing::debug!(%error, "resigning after the work");
+        }
+        result
+    }
+}
+
+/// Waits until the candidacy leads. Ends the candidacy and returns the leadership, which stays held.
+async fn wait_until_leading(mut candidacy: Candidacy) -> Result<Arc<Leadership>> {
+    loop {
+        match candidacy.changed().await {
+            Ok(_) => {
+                if let Some(leadership) = candidacy.leadership() {
+                    return Ok(leadership);
+                }
+            }
+            Err(error) if error.kind() == ErrorKind::Closed => return Err(error),
+            Err(error) => tracing::warn!(%error, key = candidacy.key(), "campaigning failed; trying again"),
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The state of a run: at most one call of the work at a time, which other threads can ask to stop.
+
+use std::ffi::c_void;
+use std::mem;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+
+use gocore_etcd_core::bridge::{CancelToken, Generation};
+use tokio::sync::oneshot;
+
+use super::GOCORE_ETCD_RUN_AGAIN;
+use crate::common::background::Pending;
+use crate::common::callback::user_data::UserData;
+use crate::common::executor::CallbackExecutor;
+use crate::common::executor::events::{After, Handler};
+use crate::common::held::owned::gocore_etcd_leadership;
+use crate::election::leadership::gocore_etcd_leadership_token;
+
+pub(super) type Start = extern "C" fn(user_data: *mut c_void, leadership: *mut gocore_etcd_leadership) -> i32;
+pub(super) type Stop = extern "C" fn(user_data: *mut c_void, token: i64);
+
+/// Shared by the work and the threads that stop it.
+pub(super) struct RunState {
+    stop: Stop,
+    /// Weak, because it is dropped together with the work.
+    user: Weak<UserData>,
+    state: Mutex<State>,
+    changed: Condvar,
+    born: Generation,
+}
+
+#[derive(Default)]
+struct State {
+    turn: u64,
+    /// The fencing token of the leadership.
+    token: i64,
+    phase: Phase,
+    /// Whether `stop` is running.
+    stopping: bool,
+}
+
+#[derive(Default)]
+enum Phase {
+    #[default]
+    Empty,
+    /// The work has not been called yet.
+    Ready(gocore_etcd_leadership, oneshot::Sender<i32>),
+    Running {
+        /// Whether a call of `stop` was scheduled.
+        stopped: bool,
+    },
+}
+
+impl RunState {
+    /// Also returns the work, which is the handler of the run's subscription.
+    pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: Pending) -> (Arc<Self>, Work) {
+        let user = Arc::new(user);
+        let (state, changed, born) = (Mutex::default(), Condvar::new(), Generation::current());
+        let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, born });
+        (run.clone(), Work { run, start, user, _pending: pending })
+    }
+
+    /// Ends a turn. If the work has not been called yet, it never will be. If it is running, `stop` is called on
+    /// another thread.
+    fn end(self: &Arc<Self>, turn: u64) {
+        let mut state = self.lock();
+        if state.turn != turn {
+            return;
+        }
+        match &mut state.phase {
+            Phase::Empty | Phase::Running { stopped: true } => {}
+            Phase::Ready(..) => {
+                let untaken = mem::take(&mut state.phase);
+                drop(state);
+                drop(untaken);
+            }
+            Phase::Running { stopped } => {
+                *stopped = true;
+                let run = self.clone();
+                CallbackExecutor::Threads.push_urgent(Box::new(move || run.call_stop(turn)));
+            }
+        }
+    }
+
+    fn call_stop(&self, turn: u64) {
+        let mut state = self.lock();
+        // Only while the work is running: it then holds a reference to `user`, so that this thread does not drop the
+        // last one.
+        if state.turn != turn || !state.is_running() {
+            return;
+        }
+        let Some(user) = self.user.upgrade() else { return };
+        state.stopping = true;
+        let token = state.token;
+        drop(state);
+        (self.stop)(user.data(), token);
+        if !self.born.is_current() {
+            // `stop` forked, and this is the child: everything here belongs to the parent.
+            return mem::forget(user);
+        }
+        // Dropped before the work can end, because the last reference runs `user_free`.
+        drop(user);
+        self.lock().stopping = false;
+        self.changed.notify_all();
+    }
+
+    fn enter(&self) -> Option<(gocore_etcd_leadership, oneshot::Sender<i32>)> {
+        let mut state = self.lock();
+        match mem::replace(&mut state.phase, Phase::Running { stopped: false }) {
+            Phase::Ready(leadership, returned) => Some((leadership, returned)),
+            other => {
+                state.phase = other;
+                None
+            }
+        }
+    }
+
+    /// Called when the work has returned. Waits for a `stop` that is running; no further one begins.
+    fn leave(&self) {
+        let mut state = self.lock();
+        state.phase = Phase::Empty;
+        while state.stopping {
+            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    fn is_running(&self) -> bool {
+        matches!(self.phase, Phase::Running { .. })
+    }
+}
+
+/// The time of one leadership, in which the work is called at most once. Dropping it ends the turn.
+pub(super) struct Turn {
+    run: Arc<RunState>,
+    number: u64,
+    returned: oneshot::Receiver<i32>,
+}
+
+impl Turn {
+    /// Begins a turn. The work of the previous one must have returned.
+    pub(super) fn begin(run: &Arc<RunState>, leadership: gocore_etcd_leadership) -> Self {
+        let (return_, returned) = oneshot::channel();
+        let mut state = run.lock();
+        state.turn += 1;
+        state.token = gocore_etcd_leadership_token(&leadership);
+        state.phase = Phase::Ready(leadership, return_);
+        Self { run: run.clone(), number: state.turn, returned }
+    }
+
+    /// Waits for the work and returns its result.
+    pub(super) async fn returned(&mut self) -> i32 {
+        // The work was never called, because the leadership ended first.
+        (&mut self.returned).await.unwrap_or(GOCORE_ETCD_RUN_AGAIN)
+    }
+
+    /// As [`returned`](Self::returned), after asking the work to stop.
+    pub(super) async fn stopped(&mut self) -> i32 {
+        self.run.end(self.number);
+        self.returned().await
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        self.run.end(self.number);
+    }
+}
+
+/// The handler of the run's subscription. Calls the work when there is a new turn.
+pub(super) struct Work {
+    run: Arc<RunState>,
+    start: Start,
+    user: Arc<UserData>,
+    /// Dropped after `user`, so that closing also waits for `user_free`.
+    _pending: Pending,
+}
+
+impl Handler for Work {
+    fn call(&mut self, _: &CancelToken) -> After {
+        let Some((mut leadership, returned)) = self.run.enter() else { return After::Idle };
+        let result = (self.start)(self.user.data(), &mut leadership);
+        if !self.run.born.is_current() {
+            // The work forked, and this is the child: everything here belongs to the parent.
+            mem::forget((leadership, returned));
+            return After::Over;
+        }
+        self.run.leave();
+        drop(leadership);
+        // Fails if the run was cancelled: then nobody waits for the result.
+        returned.send(result).ok();
+        After::Idle
+    }
+}

@@ -1,0 +1,199 @@
+//! Keys and values: callbacks
+//!
+//! The same requests without blocking, for programs with an event loop.
+
+use std::ffi::c_void;
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::handle;
+use crate::common::callback::completion::begin;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::request::ready;
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
+use crate::kv::range::gocore_etcd_range_options;
+use crate::kv::txn::result::gocore_etcd_txn_result;
+use crate::kv::txn::{self, gocore_etcd_txn};
+use crate::kv::{self, Put, gocore_etcd_get_options, gocore_etcd_put_options};
+
+/// Receives the result of gocore_etcd_kv_get_async. With GOCORE_ETCD_STATUS_OK `entry` is the entry, or NULL if the key
+/// does not exist, and `err` is NULL. Otherwise `entry` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_kv_get_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        entry: *mut gocore_etcd_kv_entry,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// Receives the result of gocore_etcd_kv_list_async. With GOCORE_ETCD_STATUS_OK `listing` contains the keys and `err`
+/// is NULL. Otherwise `listing` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_kv_list_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        listing: *mut gocore_etcd_kv_listing,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// Receives the result of gocore_etcd_kv_put_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the write and
+/// `err` is NULL. Otherwise the callback owns `err` and must free it.
+pub type gocore_etcd_kv_put_callback = Option<
+    extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, revision: i64, err: *mut gocore_etcd_error),
+>;
+
+/// Receives the result of gocore_etcd_kv_delete_async. With GOCORE_ETCD_STATUS_OK `deleted` is the number of deleted
+/// keys and `err` is NULL. Otherwise the callback owns `err` and must free it.
+pub type gocore_etcd_kv_delete_callback = Option<
+    extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, deleted: u64, err: *mut gocore_etcd_error),
+>;
+
+/// Receives the result of gocore_etcd_kv_txn_async. With GOCORE_ETCD_STATUS_OK `result` is the result of the
+/// transaction and `err` is NULL. Otherwise `result` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_kv_txn_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        result: *mut gocore_etcd_txn_result,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// As gocore_etcd_kv_get, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_get. At the time limit the callback receives DEADLINE_EXCEEDED, and
+/// if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
+///
+/// Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_get_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_get_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_get_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.get_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let found = kv::get(op, &client, (key, key_len), options, timeout_ms)?;
+        ready(op, client, found)
+    })
+}
+
+/// As gocore_etcd_kv_list, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_list. Time limit and closing are as for gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_list_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_list_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.list_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let found = kv::list(op, &client, (key, key_len), options, timeout_ms)?;
+        ready(op, client, found)
+    })
+}
+
+/// As gocore_etcd_kv_put, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_put. Time limit and closing are as for gocore_etcd_kv_get_async;
+/// gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that are in flight
+/// at the same time may be applied in any order. If the order matters, start the next write in the callback of the
+/// previous one.
+///
+/// Ownership: key and value are copied; the callback owns its error; `user_data` is given back by `user_free` after the
+/// callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_put_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_put_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_put_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.put_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
+        let written = kv::put(op, &client, put);
+        ready(op, client, written)
+    })
+}
+
+/// As gocore_etcd_kv_delete, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_kv_delete. Time limit and closing are as for gocore_etcd_kv_put_async.
+///
+/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+/// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_delete_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_delete_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.delete_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let gone = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
+        ready(op, client, gone)
+    })
+}
+
+/// As gocore_etcd_kv_txn, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_txn. Time limit and closing are as for gocore_etcd_kv_put_async.
+///
+/// Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is given back by
+/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+/// Errors: those of gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_txn_async(
+    client: *mut gocore_etcd_client,
+    txn: *const gocore_etcd_txn,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_txn_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.txn_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let done = txn::commit(op, &client, txn, timeout_ms)?;
+        ready(op, client, done)
+    })
+}

@@ -1,0 +1,96 @@
+//! Pages
+//!
+//! A range of many keys is read in pages: gocore_etcd_kv_list with a `limit` reads the first one, and
+//! gocore_etcd_kv_next_page each of the others, until there is none.
+
+use std::ffi::c_void;
+use std::future::ready as at_once;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{getter, handle, limit};
+use crate::common::callback::completion::begin;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::Out;
+use crate::common::request::{Request, ready};
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::kv::callbacks::gocore_etcd_kv_list_callback;
+use crate::kv::entry::gocore_etcd_kv_listing;
+use crate::kv::list_range;
+
+/// None after the last page.
+fn next_page(
+    op: &'static str,
+    client: &ClientShared,
+    page: *const gocore_etcd_kv_listing,
+    timeout_ms: i64,
+) -> Result<Request<Option<gocore_etcd_kv_listing>>> {
+    let next = getter(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
+    let limit = limit(op, timeout_ms)?;
+    Ok(match next.map_err(|error| renamed(error, op))? {
+        None => Box::pin(at_once(Ok(None))),
+        Some(range) => {
+            let request = list_range(op, client, range, limit);
+            Box::pin(async move { request.await.map(Some) })
+        }
+    })
+}
+
+/// Reads the page after `page`, which gocore_etcd_kv_list or this function has read. `*next` is the next page, or NULL
+/// if `page` was the last one. Both are GOCORE_ETCD_STATUS_OK.
+///
+/// All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout. Cost:
+/// one request, no proposal.
+///
+/// Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: as for
+/// gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if
+/// `page` is sorted by creation, because etcd can only continue after a key. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_next_page(
+    client: *mut gocore_etcd_client,
+    page: *const gocore_etcd_kv_listing,
+    timeout_ms: i64,
+    next: *mut *mut gocore_etcd_kv_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.next_page";
+    enter(op, err, || {
+        let out = Out::new(op, "next", next)?;
+        let client = handle(op, "client", client)?;
+        let found = next_page(op, &client, page, timeout_ms)?;
+        if let Some(found) = client.wait(op, Limit::Never, found)? {
+            out.give(found);
+        }
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_kv_next_page, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns. After the last page it receives NULL and GOCORE_ETCD_STATUS_OK.
+///
+/// The other parameters are those of gocore_etcd_kv_next_page. Time limit and closing are as for
+/// gocore_etcd_kv_get_async.
+///
+/// Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is given back
+/// by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never
+/// waits. Errors: those of gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_next_page_async(
+    client: *mut gocore_etcd_client,
+    page: *const gocore_etcd_kv_listing,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_list_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.next_page_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let found = next_page(op, &client, page, timeout_ms)?;
+        ready(op, client, found)
+    })
+}

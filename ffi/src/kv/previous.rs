@@ -1,0 +1,188 @@
+//! Previous values
+//!
+//! Writes that return what was there before, as one atomic operation.
+
+use std::ffi::c_void;
+use std::ptr;
+
+use gocore_etcd_core::bridge::{Limit, checked_range};
+use gocore_etcd_core::{PutResult, Result};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::{Callback, begin};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out, Plain};
+use crate::common::request::{Request, ready};
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::kv::callbacks::gocore_etcd_kv_list_callback;
+use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
+use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::{Put, gocore_etcd_put_options, request};
+
+/// Receives the result of gocore_etcd_kv_put_with_prev_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the
+/// write, `prev_kv` is the key as it was before, or NULL if it did not exist, and `err` is NULL. Otherwise `prev_kv` is
+/// NULL. The callback owns both and must free them.
+pub type gocore_etcd_kv_put_with_prev_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        revision: i64,
+        prev_kv: *mut gocore_etcd_kv_entry,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+impl Callback<PutResult>
+    for extern "C" fn(*mut c_void, gocore_etcd_status, i64, *mut gocore_etcd_kv_entry, *mut gocore_etcd_error)
+{
+    fn call(
+        self,
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        made: Option<PutResult>,
+        err: *mut gocore_etcd_error,
+    ) {
+        let (revision, prev_kv) = made.map_or((0, None), |made| (made.revision, made.prev_kv));
+        self(user_data, status, revision, prev_kv.map_or(ptr::null_mut(), |kv| out::given(kv.into())), err);
+    }
+}
+
+fn put(op: &'static str, client: &ClientShared, put: Put) -> Request<PutResult> {
+    let Put { key, value, lease, limit } = put;
+    request(op, client, limit, move |kv| async move { kv.put_with_prev(key, value, lease).await })
+}
+
+fn delete(
+    op: &'static str,
+    client: &ClientShared,
+    (key, key_len): (*const c_void, usize),
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+) -> Result<Request<gocore_etcd_kv_listing>> {
+    let range = checked_range(op, range::read(op, key, key_len, options, Use::Delete)?)?;
+    let limit = limit(op, timeout_ms)?;
+    Ok(request(op, client, limit, |kv| async move { kv.delete_with_prev(range).await.map(Into::into) }))
+}
+
+/// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL) is
+/// the revision of the write.
+///
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+///
+/// Ownership: the caller frees `*prev_kv` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put;
+/// PERMISSION_DENIED also if the user may write the key but not read it: nothing is written then. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_put_with_prev(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_put_options,
+    timeout_ms: i64,
+    revision: *mut i64,
+    prev_kv: *mut *mut gocore_etcd_kv_entry,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.put_with_prev";
+    enter(op, err, || {
+        let (out, prev) = (Plain::new(revision), Out::new(op, "prev_kv", prev_kv)?);
+        let client = handle(op, "client", client)?;
+        let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
+        let written = client.wait(op, Limit::Never, written)?;
+        out.put(written.revision);
+        if let Some(kv) = written.prev_kv {
+            prev.give(kv.into());
+        }
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_kv_put_with_prev, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_kv_put_with_prev. Time limit and closing are as for
+/// gocore_etcd_kv_put_async.
+///
+/// Ownership: key and value are copied; the callback owns its entry and error; `user_data` is given back by `user_free`
+/// after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors:
+/// those of gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_put_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_put_with_prev_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.put_with_prev_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
+        ready(op, client, written)
+    })
+}
+
+/// Deletes a key or a range. `*deleted` has the deleted keys with their last values; its revision is that of the
+/// deletion.
+///
+/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
+/// one request, one proposal.
+///
+/// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete;
+/// PERMISSION_DENIED also if the user may write the keys but not read them: nothing is deleted then. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_delete_with_prev(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    deleted: *mut *mut gocore_etcd_kv_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.delete_with_prev";
+    enter(op, err, || {
+        let out = Out::new(op, "deleted", deleted)?;
+        let client = handle(op, "client", client)?;
+        let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        out.give(client.wait(op, Limit::Never, gone)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_kv_delete_with_prev, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_delete_with_prev. Time limit and closing are as for
+/// gocore_etcd_kv_put_async.
+///
+/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_list_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        ready(op, client, gone)
+    })
+}

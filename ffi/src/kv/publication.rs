@@ -1,0 +1,312 @@
+//! Published keys: a publication
+//!
+//! Reading, changing and ending a publication.
+
+use std::ffi::c_void;
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, begun_publication_pause, checked_publication_update};
+use gocore_etcd_core::{Publication, Result};
+
+use crate::common::args::{Handle, bytes, getter, handle, limit};
+use crate::common::callback::completion::begin;
+use crate::common::callback::stream::listen;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::enter;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::held::{self, HeldShared};
+use crate::common::out::{self, Plain, borrowed_bytes};
+use crate::common::request::Request;
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+
+/// A published key. It stays in etcd until it is unpublished or freed, or its client is closed.
+///
+/// Ownership: freed with gocore_etcd_publication_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_publication(ForkGuarded<Arc<HeldShared<Publication>>>);
+
+impl Handle for gocore_etcd_publication {
+    type Shared = HeldShared<Publication>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Publication>>> {
+        &self.0
+    }
+}
+
+impl gocore_etcd_publication {
+    pub(crate) fn new(publication: Publication, client: Arc<ClientShared>) -> Self {
+        Self(ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(publication), client })))
+    }
+}
+
+/// Reads from the publication. Returns 0 for NULL and in a forked child.
+fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, of: impl FnOnce(&Publication) -> R) -> R {
+    getter(publication, R::default(), |it| it.0.get("publication").map_or(R::default(), |shared| of(&shared.held)))
+}
+
+/// Begins a change, and returns the future that waits until etcd has it.
+trait Change: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>> {}
+impl<F: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>>> Change for F {}
+
+fn updating(value: *const c_void, len: usize) -> impl Change {
+    move |op, held: &Arc<Publication>| -> Result<Request<()>> {
+        let (updated, kept) =
+            (checked_publication_update(held, bytes(op, "value", value, len)?.to_vec())?, held.clone());
+        // If the handle is freed meanwhile, the key is removed only after the change.
+        Ok(Box::pin(async move { updated.await.inspect(|()| drop(kept)) }))
+    }
+}
+
+fn pausing(is_paused: bool) -> impl Change {
+    move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(Box::pin(begun_publication_pause(held, is_paused))) }
+}
+
+fn unpublishing(_: &'static str, held: &Arc<Publication>) -> Result<Request<()>> {
+    let held = held.clone();
+    Ok(Box::pin(async move { held.unpublish().await }))
+}
+
+fn change(
+    op: &'static str,
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+    change: impl Change,
+) -> gocore_etcd_status {
+    enter(op, err, || {
+        let HeldShared { held, client } = &*handle(op, "publication", publication)?;
+        // A refused timeout must change nothing.
+        limit(op, timeout_ms)?;
+        held::change(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
+    })
+}
+
+fn change_async(
+    op: &'static str,
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    (callback, user_data, user_free): (gocore_etcd_done_callback, *mut c_void, gocore_etcd_user_free),
+    err: *mut *mut gocore_etcd_error,
+    change: impl Change,
+) -> gocore_etcd_status {
+    begin(op, callback, (user_data, user_free), err, |op| {
+        let HeldShared { held, client } = &*handle(op, "publication", publication)?;
+        let limit = limit(op, timeout_ms)?;
+        Ok(held::change_async(op, client, &String::from_utf8_lossy(held.key()), limit, change(op, held)?))
+    })
+}
+
+/// The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
+///
+/// Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors: none.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_key(
+    publication: *const gocore_etcd_publication,
+    len: *mut usize,
+) -> *const u8 {
+    Plain::new(len);
+    getter(publication, ptr::null(), |publication| borrowed_bytes(publication.0.peek().held.key(), len))
+}
+
+/// The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
+///
+/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_etcd_publication) -> i64 {
+    read(publication, Publication::lease_id)
+}
+
+/// The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
+///
+/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_publication) -> i32 {
+    read(publication, |publication| publication.state() as i32)
+}
+
+/// Runs `callback` with the current state, and then at every change, as gocore_etcd_registration_on_state does.
+/// `*subscription` is the subscription.
+///
+/// Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it) and
+/// `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_on_state(
+    publication: *mut gocore_etcd_publication,
+    callback: gocore_etcd_registration_state_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("publication.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let publication = handle(op, "publication", publication)?;
+        on_state(op, &publication.client, publication.held.changes(), callback, user, out)
+    })
+}
+
+/// Changes the value, which has at most 1 MiB. The lease stays the same.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written as soon
+/// as etcd answers; CONFLICT if another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_update(
+    publication: *mut gocore_etcd_publication,
+    value: *const c_void,
+    value_len: usize,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    change("publication.update", publication, timeout_ms, err, updating(value, value_len))
+}
+
+/// As gocore_etcd_publication_update, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_publication_update.
+///
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_update_async(
+    publication: *mut gocore_etcd_publication,
+    value: *const c_void,
+    value_len: usize,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let completion = (callback, user_data, user_free);
+    change_async("publication.update_async", publication, timeout_ms, completion, err, updating(value, value_len))
+}
+
+/// Deletes the key until gocore_etcd_publication_resume, and keeps its lease.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// those of gocore_etcd_publication_update. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_pause(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    change("publication.pause", publication, timeout_ms, err, pausing(true))
+}
+
+/// As gocore_etcd_publication_pause, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_publication_pause.
+///
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_pause_async(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let completion = (callback, user_data, user_free);
+    change_async("publication.pause_async", publication, timeout_ms, completion, err, pausing(true))
+}
+
+/// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, it keeps it.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// those of gocore_etcd_publication_update. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_resume(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    change("publication.resume", publication, timeout_ms, err, pausing(false))
+}
+
+/// As gocore_etcd_publication_resume, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_publication_resume.
+///
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_resume_async(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let completion = (callback, user_data, user_free);
+    change_async("publication.resume_async", publication, timeout_ms, completion, err, pausing(false))
+}
+
+/// Removes the key by revoking its lease. A later call returns the result of the first. The handle must still be freed.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
+/// ends by itself after its TTL. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_unpublish(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    change("publication.unpublish", publication, timeout_ms, err, unpublishing)
+}
+
+/// As gocore_etcd_publication_unpublish, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_publication_unpublish.
+///
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_unpublish_async(
+    publication: *mut gocore_etcd_publication,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let completion = (callback, user_data, user_free);
+    change_async("publication.unpublish_async", publication, timeout_ms, completion, err, unpublishing)
+}
+
+/// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits for
+/// that. NULL is allowed.
+///
+/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
+    out::free(publication);
+}

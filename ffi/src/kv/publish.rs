@@ -1,0 +1,134 @@
+//! Published keys
+//!
+//! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer than
+//! the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest value as soon
+//! as etcd answers. If another process writes it under a lease, that process keeps it, and the state becomes CONFLICT.
+
+use std::ffi::c_void;
+use std::time::Duration;
+
+use gocore_etcd_core::bridge::{CancelToken, Limit, checked_publish};
+use gocore_etcd_core::{Publication, PublishOptions, Result};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Input, bytes, flag, handle, input, limit, milliseconds};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::Out;
+use crate::common::request::Request;
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::kv::publication::gocore_etcd_publication;
+use crate::kv::timed;
+
+/// Options for publishing a key.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_publish_options {
+    /// Set by GOCORE_ETCD_PUBLISH_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// How long after this process dies or loses its network others still see the key. 0 is the default of 15 s; anything
+    /// else is rounded up to whole seconds, and what the server grants counts.
+    pub ttl_ms: i64,
+    /// 1: refuse a key that exists already, with ALREADY_EXISTS. 0: replace it.
+    pub exclusive: i32,
+    /// 1: return at once. The key is written as soon as etcd answers, and the state is RECOVERING until then. 0: wait.
+    pub background: i32,
+}
+
+// SAFETY: repr(C), begins with the size; numbers.
+unsafe impl Input for gocore_etcd_publish_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, background) + size_of::<i32>();
+}
+
+fn publish(
+    op: &'static str,
+    client: &ClientShared,
+    (key, key_len): (*const c_void, usize),
+    (value, value_len): (*const c_void, usize),
+    options: *const gocore_etcd_publish_options,
+    timeout_ms: i64,
+) -> Result<Request<Publication>> {
+    let (key, value) = (bytes(op, "key", key, key_len)?.to_vec(), bytes(op, "value", value, value_len)?.to_vec());
+    let (mut ttl, mut how) = (Duration::ZERO, PublishOptions::new());
+    if let Some(given) = input(op, "options", options)? {
+        ttl = milliseconds(op, "options.ttl_ms", given.ttl_ms)?;
+        how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
+        how = how.background(flag(op, "options.background", given.background)?);
+    }
+    Ok(Box::pin(checked_publish(&timed(client, limit(op, timeout_ms)?), key, value, ttl, how)?))
+}
+
+/// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or NULL on
+/// failure. The value has at most 1 MiB.
+///
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is removed
+/// in the background, at the latest when its lease ends.
+///
+/// Cost: two requests; then one message every third of the TTL.
+///
+/// Ownership: the caller frees `*publication` and `*err`. Threads: any; blocks for a few requests. Errors:
+/// INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the key exists; DEADLINE_EXCEEDED if etcd is unavailable;
+/// PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_publish(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_publish_options,
+    timeout_ms: i64,
+    publication: *mut *mut gocore_etcd_publication,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.publish";
+    enter(op, err, || {
+        let out = Out::new(op, "publication", publication)?;
+        let client = handle(op, "client", client)?;
+        let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
+        out.give(gocore_etcd_publication::new(client.wait(op, Limit::Never, work)?, client));
+        Ok(OK)
+    })
+}
+
+/// Receives the result of gocore_etcd_kv_publish_async. With GOCORE_ETCD_STATUS_OK `publication` is the publication and
+/// `err` is NULL. Otherwise `publication` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_publication_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        publication: *mut gocore_etcd_publication,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its publication and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_publish_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    value: *const c_void,
+    value_len: usize,
+    options: *const gocore_etcd_publish_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_publication_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("kv.publish_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
+        let (limits, make) = ((Limit::Never, CancelToken::new()), gocore_etcd_publication::new);
+        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make })
+    })
+}

@@ -1,0 +1,218 @@
+//! Ranges
+//!
+//! Which keys to list, delete or watch, and how to read them.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::bridge::from_key;
+use gocore_etcd_core::{Order, Range, Result, WatchOptions};
+
+use crate::common::args::{Input, bytes, choice, flag, input, must_be_zero, refused};
+
+/// Only this key. This is the default.
+pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
+/// Every key that begins with the given key. An empty key selects all keys.
+pub const GOCORE_ETCD_SCOPE_PREFIX: i32 = 1;
+/// The keys from the given key up to but not including `end`.
+pub const GOCORE_ETCD_SCOPE_BETWEEN: i32 = 2;
+
+/// Keys and values. This is the default.
+pub const GOCORE_ETCD_CONTENT_ALL: i32 = 0;
+/// Keys without their values.
+pub const GOCORE_ETCD_CONTENT_KEYS: i32 = 1;
+/// Only the number of keys.
+pub const GOCORE_ETCD_CONTENT_COUNT: i32 = 2;
+
+/// By key, ascending. This is the default.
+pub const GOCORE_ETCD_ORDER_KEY: i32 = 0;
+/// Oldest creation first.
+pub const GOCORE_ETCD_ORDER_OLDEST_CREATED: i32 = 1;
+/// Newest creation first.
+pub const GOCORE_ETCD_ORDER_NEWEST_CREATED: i32 = 2;
+/// By key, descending.
+pub const GOCORE_ETCD_ORDER_KEY_DESCENDING: i32 = 3;
+
+/// Selects a range together with a `key`, and how it is read. NULL, or zero in every field, selects this one key as it
+/// is now.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_range_options {
+    /// Set by GOCORE_ETCD_RANGE_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// GOCORE_ETCD_SCOPE_KEY, _PREFIX or _BETWEEN.
+    pub scope: i32,
+    /// GOCORE_ETCD_CONTENT_ALL, _KEYS or _COUNT. For reading.
+    pub content: i32,
+    /// For GOCORE_ETCD_SCOPE_BETWEEN: the first key after the range.
+    pub end: *const c_void,
+    /// Its length in bytes.
+    pub end_len: usize,
+    /// GOCORE_ETCD_ORDER_KEY, _KEY_DESCENDING, _OLDEST_CREATED or _NEWEST_CREATED. For reading.
+    pub order: i32,
+    /// The maximum number of keys; 0 is no limit. For reading.
+    pub limit: u32,
+    /// Reads the state at this revision; 0 is the current one. For reading.
+    pub revision: i64,
+    /// Only keys created at or before this revision; 0 is all. For reading.
+    pub max_create_revision: i64,
+    /// Starts with the changes of this revision instead of a snapshot; 0 starts with a snapshot. For watching.
+    pub start_revision: i64,
+    /// 1: each change includes the previous key-value pair (gocore_etcd_kv_update_prev_kv). For watching.
+    pub prev_kv: i32,
+    /// Must be zero.
+    pub reserved: i32,
+    /// For GOCORE_ETCD_SCOPE_PREFIX, to continue after a key: how many bytes of `key` are the prefix. The range then
+    /// begins at `key`, and ends with the last key that begins with the prefix. 0 is all of `key`; -1 is no prefix, so
+    /// that the range has all keys from `key` on.
+    pub prefix_len: i64,
+    /// 1: any member may answer from its own data, without consulting the others (a serializable read). This also works
+    /// while the cluster has no quorum, and the answer may be older than the last write. For reading.
+    pub serializable: i32,
+    /// Must be zero.
+    pub reserved_2: i32,
+    /// 1: leaves out puts. Snapshots are complete nevertheless, and a coalesced update may be empty. For watching.
+    pub no_put: i32,
+    /// 1: leaves out deletes, in the same way. For watching.
+    pub no_delete: i32,
+}
+
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
+unsafe impl Input for gocore_etcd_range_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, max_create_revision) + size_of::<i64>();
+}
+
+/// What a range is used for. Each use allows other options.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Use {
+    Read,
+    Delete,
+    Watch,
+}
+
+/// The options that only a watch uses.
+pub(crate) fn watch_options(op: &'static str, options: *const gocore_etcd_range_options) -> Result<WatchOptions> {
+    let Some(given) = input(op, "options", options)? else { return Ok(WatchOptions::new()) };
+    let options = WatchOptions::new().start_revision(given.start_revision).prev_kv(given.prev_kv != 0);
+    Ok(options.no_put(given.no_put != 0).no_delete(given.no_delete != 0))
+}
+
+/// The range for the parameters `key` and `options` of a function.
+pub(crate) fn read(
+    op: &'static str,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    purpose: Use,
+) -> Result<Range> {
+    read_named(op, (bytes(op, "key", key, key_len)?, "options"), options, purpose)
+}
+
+/// The range for the fields `key` and `range` of an operation in a transaction.
+pub(crate) fn read_in_txn(
+    op: &'static str,
+    key: *const c_void,
+    key_len: usize,
+    range: *const gocore_etcd_range_options,
+    purpose: Use,
+) -> Result<Range> {
+    read_named(op, (bytes(op, "txn.ops.key", key, key_len)?, "txn.ops.range"), range, purpose)
+}
+
+type Narrow = fn(Range) -> Range;
+
+/// The keys that begin with the first `len` bytes of `key`, from `key` on.
+fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
+    let prefix = match len {
+        0 => return Ok(Range::prefix(key)),
+        -1 => Some(&[][..]),
+        len => usize::try_from(len).ok().and_then(|len| key.get(..len)),
+    };
+    let prefix = prefix.ok_or_else(|| refused(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
+    Ok(from_key(Range::prefix(prefix), key))
+}
+
+/// `name`: what errors call the options.
+fn read_named(
+    op: &'static str,
+    (key, name): (&[u8], &str),
+    options: *const gocore_etcd_range_options,
+    purpose: Use,
+) -> Result<Range> {
+    #[derive(Clone, Copy)]
+    enum Scope {
+        Key,
+        Prefix,
+        Between,
+    }
+    let Some(given) = input(op, name, options)? else { return Ok(Range::key(key)) };
+    let scopes = [
+        (GOCORE_ETCD_SCOPE_KEY, Scope::Key),
+        (GOCORE_ETCD_SCOPE_PREFIX, Scope::Prefix),
+        (GOCORE_ETCD_SCOPE_BETWEEN, Scope::Between),
+    ];
+    let end = bytes(op, format_args!("{name}.end"), given.end, given.end_len)?;
+    let mut range = match choice(op, format_args!("{name}.scope"), given.scope, &scopes)? {
+        Scope::Between if end.is_empty() => return Err(refused(op, format_args!("{name}.end"), "must not be empty")),
+        Scope::Between => Range::between(key, end),
+        _ if !end.is_empty() => {
+            return Err(refused(op, format_args!("{name}.end"), "given without GOCORE_ETCD_SCOPE_BETWEEN"));
+        }
+        Scope::Key => Range::key(key),
+        Scope::Prefix => prefix(op, key, given.prefix_len, name)?,
+    };
+    let orders = [
+        (GOCORE_ETCD_ORDER_KEY, (|range| range) as Narrow),
+        (GOCORE_ETCD_ORDER_OLDEST_CREATED, |range| range.order(Order::OldestCreated)),
+        (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.order(Order::NewestCreated)),
+        (GOCORE_ETCD_ORDER_KEY_DESCENDING, Range::descending),
+    ];
+    let order = choice(op, format_args!("{name}.order"), given.order, &orders)?;
+    let contents: [(i32, Narrow); 3] = [
+        (GOCORE_ETCD_CONTENT_ALL, |range| range),
+        (GOCORE_ETCD_CONTENT_KEYS, Range::keys_only),
+        (GOCORE_ETCD_CONTENT_COUNT, Range::count_only),
+    ];
+    let content = choice(op, format_args!("{name}.content"), given.content, &contents)?;
+    if given.max_create_revision < 0 {
+        return Err(refused(op, format_args!("{name}.max_create_revision"), "must not be negative"));
+    }
+    let with_previous = flag(op, format_args!("{name}.prev_kv"), given.prev_kv)?;
+    let serializable = flag(op, format_args!("{name}.serializable"), given.serializable)?;
+    must_be_zero(op, format_args!("{name}.reserved"), given.reserved)?;
+    must_be_zero(op, format_args!("{name}.reserved_2"), given.reserved_2)?;
+    if given.prefix_len != 0 && given.scope != GOCORE_ETCD_SCOPE_PREFIX {
+        return Err(refused(op, format_args!("{name}.prefix_len"), "given without GOCORE_ETCD_SCOPE_PREFIX"));
+    }
+    let reads = [
+        ("content", given.content != 0),
+        ("order", given.order != 0),
+        ("limit", given.limit != 0),
+        ("revision", given.revision != 0),
+        ("max_create_revision", given.max_create_revision != 0),
+        ("serializable", serializable),
+    ];
+    let watches = [
+        ("start_revision", given.start_revision != 0),
+        ("prev_kv", with_previous),
+        ("no_put", flag(op, format_args!("{name}.no_put"), given.no_put)?),
+        ("no_delete", flag(op, format_args!("{name}.no_delete"), given.no_delete)?),
+    ];
+    let (this, foreign) = match purpose {
+        Use::Read => ("reads", [("watching", &watches[..]), ("", &[])]),
+        Use::Delete => ("deletes", [("reading", &reads[..]), ("watching", &watches[..])]),
+        Use::Watch => ("watches", [("reading", &reads[..]), ("", &[])]),
+    };
+    for (other, options) in foreign {
+        if let Some((field, _)) = options.iter().find(|(_, set)| *set) {
+            return Err(refused(op, format_args!("{name}.{field}"), format!("is for {other}, and this {this}")));
+        }
+    }
+    if purpose != Use::Read {
+        return Ok(range);
+    }
+    if serializable {
+        range = range.serializable();
+    }
+    range = order(content(range)).limit(given.limit).at_revision(given.revision);
+    Ok(range.created_until(given.max_create_revision))
+}

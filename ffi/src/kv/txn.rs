@@ -1,0 +1,272 @@
+//! Transactions
+//!
+//! If all conditions hold, a transaction runs one list of operations, otherwise another one. It is atomic and has a
+//! single revision.
+
+pub mod result;
+
+use std::ffi::{CString, c_char, c_void};
+use std::ptr;
+
+use gocore_etcd_core::bridge::{Limit, checked_txn, invalid};
+use gocore_etcd_core::{Cmp, Compare, Guard, Op, Result, Txn};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{
+    Handle, Input, array, bytes, choice, getter, handle, input, limit, must_be_zero, optional_handle,
+};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::owned::{gocore_etcd_leadership, gocore_etcd_lock};
+use crate::common::out::Out;
+use crate::common::request::Request;
+use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::request;
+use crate::kv::txn::result::gocore_etcd_txn_result;
+
+/// Compares the revision at which the key was created with `number`. For a key that does not exist it is 0. This is the
+/// default, so a compare in which only the key is set means that the key does not exist.
+pub const GOCORE_ETCD_TARGET_CREATE_REVISION: i32 = 0;
+/// Compares the revision of the key's last change with `number`.
+pub const GOCORE_ETCD_TARGET_MOD_REVISION: i32 = 1;
+/// Compares how often the key was put since its creation with `number`.
+pub const GOCORE_ETCD_TARGET_VERSION: i32 = 2;
+/// Compares the id of the key's lease with `number`.
+pub const GOCORE_ETCD_TARGET_LEASE: i32 = 3;
+/// Compares the value with `value`.
+pub const GOCORE_ETCD_TARGET_VALUE: i32 = 4;
+/// A guard, as `guard` and `leadership` of a transaction, of which it may have any number. `key` is the result of
+/// gocore_etcd_lock_guard_key or gocore_etcd_leadership_guard_key, and `number` is the fencing token.
+pub const GOCORE_ETCD_TARGET_GUARD: i32 = 5;
+
+/// Equal to. This is the default.
+pub const GOCORE_ETCD_COMPARE_EQUAL: i32 = 0;
+/// Not equal to.
+pub const GOCORE_ETCD_COMPARE_NOT_EQUAL: i32 = 1;
+/// Greater than.
+pub const GOCORE_ETCD_COMPARE_GREATER: i32 = 2;
+/// Less than.
+pub const GOCORE_ETCD_COMPARE_LESS: i32 = 3;
+
+/// Write `key`.
+pub const GOCORE_ETCD_OP_PUT: i32 = 1;
+/// Read `key`, or the range that `key` and `range` select.
+pub const GOCORE_ETCD_OP_GET: i32 = 2;
+/// Delete `key`, or the range that `key` and `range` select.
+pub const GOCORE_ETCD_OP_DELETE: i32 = 3;
+/// Run the nested transaction `txn`. If its conditions do not hold, the outer transaction still continues.
+pub const GOCORE_ETCD_OP_TXN: i32 = 4;
+
+/// How deep transactions may be nested.
+const MAX_DEPTH: usize = 16;
+
+/// One condition of a transaction. An element of an array, to be initialised with zeros.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_compare {
+    /// The key.
+    pub key: *const c_void,
+    /// Its length in bytes.
+    pub key_len: usize,
+    /// If not empty, the condition applies to every key from `key` up to but not including `end`. If there is no key in
+    /// that range, etcd treats it as one key that does not exist: its revisions, version and lease are 0, and a
+    /// comparison of the value fails.
+    pub end: *const c_void,
+    /// Its length in bytes.
+    pub end_len: usize,
+    /// What to compare: one of GOCORE_ETCD_TARGET_….
+    pub target: i32,
+    /// How to compare: one of GOCORE_ETCD_COMPARE_….
+    pub compare: i32,
+    /// The number to compare a revision, version or lease with.
+    pub number: i64,
+    /// The bytes to compare a value with.
+    pub value: *const c_void,
+    /// Its length in bytes.
+    pub value_len: usize,
+}
+
+/// One operation of a transaction. An element of an array, to be initialised with zeros.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_op {
+    /// One of GOCORE_ETCD_OP_….
+    pub kind: i32,
+    /// Must be zero.
+    pub reserved: i32,
+    /// The key. Not used for GOCORE_ETCD_OP_TXN.
+    pub key: *const c_void,
+    /// Its length in bytes.
+    pub key_len: usize,
+    /// For GOCORE_ETCD_OP_PUT: the value.
+    pub value: *const c_void,
+    /// Its length in bytes.
+    pub value_len: usize,
+    /// For GOCORE_ETCD_OP_PUT: the id of the key's lease, 0 for none.
+    pub lease: i64,
+    /// For GOCORE_ETCD_OP_GET and _DELETE: selects a range together with `key`. NULL is this one key.
+    pub range: *const gocore_etcd_range_options,
+    /// For GOCORE_ETCD_OP_TXN: the nested transaction.
+    pub txn: *const gocore_etcd_txn,
+}
+
+/// A transaction. No key may be written twice in it. By default, etcd allows at most 128 operations in one list; nested
+/// transactions can hold more.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_txn {
+    /// Set by GOCORE_ETCD_TXN_INIT.
+    pub struct_size: usize,
+    /// The conditions; all must hold.
+    pub compares: *const gocore_etcd_compare,
+    /// How many there are.
+    pub compares_len: usize,
+    /// The operations to run if all conditions hold.
+    pub then_ops: *const gocore_etcd_op,
+    /// How many there are.
+    pub then_ops_len: usize,
+    /// The operations to run if a condition does not hold.
+    pub else_ops: *const gocore_etcd_op,
+    /// How many there are.
+    pub else_ops_len: usize,
+    /// An additional condition: the owner of this lock still holds it. NULL: none.
+    pub guard: *const gocore_etcd_lock,
+    /// An additional condition: this leadership is still held. NULL: none.
+    pub leadership: *const gocore_etcd_leadership,
+}
+
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
+unsafe impl Input for gocore_etcd_txn {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, guard) + size_of::<usize>();
+}
+
+/// Executes a transaction. Conditions that do not hold are not an error: gocore_etcd_txn_result_succeeded is then
+/// false.
+///
+/// `timeout_ms`: 0 is the client's request timeout.
+///
+/// Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
+/// INVALID_ARGUMENT; LOST if a lock or leadership among the conditions is no longer held, and `txn` has neither other
+/// conditions nor `else_ops`; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied
+/// says whether the transaction may have been applied; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_txn(
+    client: *mut gocore_etcd_client,
+    txn: *const gocore_etcd_txn,
+    timeout_ms: i64,
+    result: *mut *mut gocore_etcd_txn_result,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.txn";
+    enter(op, err, || {
+        let out = Out::new(op, "result", result)?;
+        let client = handle(op, "client", client)?;
+        let done = commit(op, &client, txn, timeout_ms)?;
+        out.give(client.wait(op, Limit::Never, done)?);
+        Ok(OK)
+    })
+}
+
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
+/// waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
+    getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().peek().held.guard()))
+}
+
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any; never
+/// waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
+    getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().peek().held.guard()))
+}
+
+fn guard_key(guard: Guard) -> *mut c_char {
+    // Cannot fail: the core refuses names with NUL.
+    CString::new(guard).unwrap_or_default().into_raw()
+}
+
+/// Checks a transaction and prepares its request.
+pub(crate) fn commit(
+    op: &'static str,
+    client: &ClientShared,
+    txn: *const gocore_etcd_txn,
+    timeout_ms: i64,
+) -> Result<Request<gocore_etcd_txn_result>> {
+    let (limit, plan) = (limit(op, timeout_ms)?, checked_txn(op, plan(op, txn, 0)?)?);
+    Ok(request(op, client, limit, |kv| async move { kv.commit(plan).await.map(Into::into) }))
+}
+
+fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<Txn> {
+    if depth > MAX_DEPTH {
+        return Err(invalid(op, "txn", format!("is nested deeper than {MAX_DEPTH}")));
+    }
+    let given = input(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
+    let mut plan = Txn::new();
+    for one in array(op, "txn.compares", given.compares, given.compares_len)? {
+        plan = match one.target {
+            GOCORE_ETCD_TARGET_GUARD => {
+                plan.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
+            }
+            _ => plan.when(condition(op, one)?),
+        };
+    }
+    if let Some(lock) = optional_handle(op, given.guard)? {
+        plan = plan.guarded_by(&*lock.held);
+    }
+    if let Some(leader) = optional_handle(op, given.leadership)? {
+        plan = plan.guarded_by(&*leader.held);
+    }
+    for one in array(op, "txn.then_ops", given.then_ops, given.then_ops_len)? {
+        plan = plan.then(operation(op, one, depth)?);
+    }
+    for one in array(op, "txn.else_ops", given.else_ops, given.else_ops_len)? {
+        plan = plan.otherwise(operation(op, one, depth)?);
+    }
+    Ok(plan)
+}
+
+fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {
+    let compares = [
+        (GOCORE_ETCD_COMPARE_EQUAL, Cmp::Equal),
+        (GOCORE_ETCD_COMPARE_NOT_EQUAL, Cmp::NotEqual),
+        (GOCORE_ETCD_COMPARE_GREATER, Cmp::Greater),
+        (GOCORE_ETCD_COMPARE_LESS, Cmp::Less),
+    ];
+    let cmp = choice(op, "txn.compares.compare", given.compare, &compares)?;
+    let key = bytes(op, "txn.compares.key", given.key, given.key_len)?;
+    let end = bytes(op, "txn.compares.end", given.end, given.end_len)?;
+    let value = bytes(op, "txn.compares.value", given.value, given.value_len)?;
+    type Make = fn(&[u8], Cmp, i64, &[u8]) -> Compare;
+    let targets: [(i32, Make); 5] = [
+        (GOCORE_ETCD_TARGET_CREATE_REVISION, |key, cmp, number, _| Compare::create_revision(key, cmp, number)),
+        (GOCORE_ETCD_TARGET_MOD_REVISION, |key, cmp, number, _| Compare::mod_revision(key, cmp, number)),
+        (GOCORE_ETCD_TARGET_VERSION, |key, cmp, number, _| Compare::version(key, cmp, number)),
+        (GOCORE_ETCD_TARGET_LEASE, |key, cmp, number, _| Compare::lease(key, cmp, number)),
+        (GOCORE_ETCD_TARGET_VALUE, |key, cmp, _, value| Compare::value(key, cmp, value)),
+    ];
+    let make = choice(op, "txn.compares.target", given.target, &targets)?;
+    let compare = make(key, cmp, given.number, value);
+    Ok(if end.is_empty() { compare } else { compare.until(end) })
+}
+
+fn operation(op: &'static str, given: &gocore_etcd_op, depth: usize) -> Result<Op> {
+    must_be_zero(op, "txn.ops.reserved", given.reserved)?;
+    let range = |purpose| range::read_in_txn(op, given.key, given.key_len, given.range, purpose);
+    match given.kind {
+        GOCORE_ETCD_OP_PUT => {
+            let key = bytes(op, "txn.ops.key", given.key, given.key_len)?;
+            let value = bytes(op, "txn.ops.value", given.value, given.value_len)?;
+            Ok(Op::put_under(key, value, given.lease))
+        }
+        GOCORE_ETCD_OP_GET => range(Use::Read).map(Op::Get),
+        GOCORE_ETCD_OP_DELETE => range(Use::Delete).map(Op::Delete),
+        GOCORE_ETCD_OP_TXN => plan(op, given.txn, depth + 1).map(Op::Txn),
+        unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is no value of it"))),
+    }
+}

@@ -1,0 +1,143 @@
+//! Results of transactions
+//!
+//! The results of a transaction's operations, in order. They are plain values and belong to no client.
+
+use std::ptr;
+
+use gocore_etcd_core::{OpResult, TxnResult};
+
+use crate::common::args::getter;
+use crate::common::out;
+use crate::kv::entry::{borrowed, entries, gocore_etcd_kv_entry};
+use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT, GOCORE_ETCD_OP_TXN};
+
+/// The result of a transaction.
+///
+/// Ownership: the caller frees a result from gocore_etcd_kv_txn with gocore_etcd_txn_result_free. The result of a
+/// nested transaction is const and borrowed from the outer one. Threads: any number may read it at once.
+pub struct gocore_etcd_txn_result {
+    succeeded: bool,
+    revision: i64,
+    results: Vec<Done>,
+}
+
+/// The result of one operation.
+enum Done {
+    Put,
+    Get(Vec<gocore_etcd_kv_entry>),
+    Delete(u64),
+    Txn(gocore_etcd_txn_result),
+    /// A result that the core may add later. No operation of this interface has it.
+    Other,
+}
+
+impl From<TxnResult> for gocore_etcd_txn_result {
+    fn from(TxnResult { succeeded, revision, results }: TxnResult) -> Self {
+        let results = results.into_iter().map(|result| match result {
+            OpResult::Put => Done::Put,
+            OpResult::Get(kvs) => Done::Get(entries(kvs)),
+            OpResult::Delete(deleted) => Done::Delete(deleted),
+            OpResult::Txn(inner) => Done::Txn(inner.into()),
+            _ => Done::Other,
+        });
+        Self { succeeded, revision, results: results.collect() }
+    }
+}
+
+/// Whether all conditions held. If so, the results are those of `then_ops`, otherwise those of `else_ops`.
+///
+/// Ownership: borrows `result`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_succeeded(result: *const gocore_etcd_txn_result) -> bool {
+    getter(result, false, |result| result.succeeded)
+}
+
+/// The revision of the transaction. 0 for a nested one.
+///
+/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_revision(result: *const gocore_etcd_txn_result) -> i64 {
+    getter(result, 0, |result| result.revision)
+}
+
+/// The number of operations that were run.
+///
+/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_len(result: *const gocore_etcd_txn_result) -> usize {
+    getter(result, 0, |result| result.results.len())
+}
+
+/// The kind of operation `index`: one of GOCORE_ETCD_OP_…. 0 beyond the last.
+///
+/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_result, index: usize) -> i32 {
+    getter(result, 0, |result| match result.results.get(index) {
+        Some(Done::Put) => GOCORE_ETCD_OP_PUT,
+        Some(Done::Get(_)) => GOCORE_ETCD_OP_GET,
+        Some(Done::Delete(_)) => GOCORE_ETCD_OP_DELETE,
+        Some(Done::Txn(_)) => GOCORE_ETCD_OP_TXN,
+        Some(Done::Other) | None => 0,
+    })
+}
+
+/// The number of entries that operation `index` read. 0 for any other kind of operation.
+///
+/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_entries_len(result: *const gocore_etcd_txn_result, index: usize) -> usize {
+    getter(result, 0, |result| read_by(result, index).len())
+}
+
+/// Entry number `entry` of those that operation `index` read, or NULL if there is none.
+///
+/// Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_entry(
+    result: *const gocore_etcd_txn_result,
+    index: usize,
+    entry: usize,
+) -> *const gocore_etcd_kv_entry {
+    getter(result, ptr::null(), |result| borrowed(read_by(result, index), entry))
+}
+
+/// The number of keys that operation `index` deleted. 0 for any other kind of operation.
+///
+/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_result, index: usize) -> u64 {
+    getter(result, 0, |result| match result.results.get(index) {
+        Some(Done::Delete(deleted)) => *deleted,
+        _ => 0,
+    })
+}
+
+/// The result of the nested transaction that operation `index` ran, or NULL for any other kind of operation.
+///
+/// Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_txn(
+    result: *const gocore_etcd_txn_result,
+    index: usize,
+) -> *const gocore_etcd_txn_result {
+    getter(result, ptr::null(), |result| match result.results.get(index) {
+        Some(Done::Txn(inner)) => inner,
+        _ => ptr::null(),
+    })
+}
+
+/// Frees a result and everything in it. NULL is allowed.
+///
+/// Ownership: takes `result`. Threads: any. Errors: none. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_result) {
+    out::free(result);
+}
+
+fn read_by(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
+    match result.results.get(index) {
+        Some(Done::Get(kvs)) => kvs,
+        _ => &[],
+    }
+}

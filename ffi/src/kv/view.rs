@@ -1,0 +1,202 @@
+//! Keys and values: a view
+//!
+//! A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While etcd is
+//! unavailable, it keeps its last content.
+
+use std::ffi::c_void;
+use std::ptr;
+use std::sync::Arc;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::{ForkGuarded, or_key};
+use gocore_etcd_core::{KvView, Result, WatchOptions};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{Handle, bytes, getter, handle, limit, refused};
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, wait};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out, whole_milliseconds};
+use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
+use crate::kv::range::{self, Use, gocore_etcd_range_options};
+
+/// A local copy of a range of keys.
+///
+/// Ownership: freed with gocore_etcd_kv_view_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_kv_view(ForkGuarded<Arc<KvViewShared>>);
+
+pub(crate) struct KvViewShared {
+    view: KvView,
+    /// The first key of the range, for errors.
+    key: Vec<u8>,
+    client: Arc<ClientShared>,
+}
+
+impl Handle for gocore_etcd_kv_view {
+    type Shared = KvViewShared;
+    fn shared(&self) -> &ForkGuarded<Arc<KvViewShared>> {
+        &self.0
+    }
+}
+
+/// Reads from the view. Returns `zero` for NULL and in a forked child.
+fn read<R: Copy>(view: *const gocore_etcd_kv_view, zero: R, of: impl FnOnce(&KvView) -> R) -> R {
+    getter(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| of(&shared.view)))
+}
+
+/// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the background at
+/// once; gocore_etcd_kv_view_wait_synced waits for the result.
+///
+/// `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a watch.
+///
+/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_new(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    view: *mut *mut gocore_etcd_kv_view,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.view";
+    enter(op, err, || {
+        let out = Out::new(op, "view", view)?;
+        let client = handle(op, "client", client)?;
+        let range = range::read(op, key, key_len, options, Use::Watch)?;
+        if range::watch_options(op, options)? != WatchOptions::new() {
+            return Err(refused(op, "options", "a view has no start_revision, prev_kv or other options of a watch"));
+        }
+        let (view, key) = (client.client.kv().view(range)?, bytes(op, "key", key, key_len)?.to_vec());
+        out.give(gocore_etcd_kv_view(ForkGuarded::new(Arc::new(KvViewShared { view, key, client }))));
+        Ok(OK)
+    })
+}
+
+/// Reads one key from the view. `*entry` is the entry, or NULL if the view does not have the key. Both are
+/// GOCORE_ETCD_STATUS_OK.
+///
+/// Ownership: the caller frees `*entry` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_get(
+    view: *const gocore_etcd_kv_view,
+    key: *const c_void,
+    key_len: usize,
+    entry: *mut *mut gocore_etcd_kv_entry,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv_view.get";
+    enter(op, err, || {
+        let out = Out::new(op, "entry", entry)?;
+        if let Some(found) = handle(op, "view", view)?.view.get(bytes(op, "key", key, key_len)?) {
+            out.give(found.into());
+        }
+        Ok(OK)
+    })
+}
+
+/// A copy of all keys of the view at one revision, sorted by key. Empty before the first read.
+///
+/// Ownership: the caller frees the result with gocore_etcd_kv_listing_free; it outlives `view`; NULL if `view` is NULL.
+/// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_list(view: *const gocore_etcd_kv_view) -> *mut gocore_etcd_kv_listing {
+    read(view, ptr::null_mut(), |view| out::given(view.list().into()))
+}
+
+/// The number of keys in the view.
+///
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+/// 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_len(view: *const gocore_etcd_kv_view) -> usize {
+    read(view, 0, KvView::len)
+}
+
+/// The revision of the store up to which the view contains all changes of its range. 0 before the first read.
+///
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+/// 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_revision(view: *const gocore_etcd_kv_view) -> i64 {
+    read(view, 0, KvView::revision)
+}
+
+/// For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
+///
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
+/// 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_age(view: *const gocore_etcd_kv_view) -> i64 {
+    read(view, 0, |view| whole_milliseconds(view.age()))
+}
+
+/// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
+/// are none. While etcd is unavailable, it keeps waiting.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+///
+/// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+/// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access to
+/// the range: the view keeps trying; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_wait_synced(
+    view: *mut gocore_etcd_kv_view,
+    min_keys: usize,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv_view.wait_synced";
+    enter(op, err, || {
+        let KvViewShared { view, key, client } = &*handle(op, "view", view)?;
+        let (view, limit, cancel) = (view.clone(), limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let synced = async move { view.wait_synced(min_keys).await };
+        wait(&client.runtime(op)?, op, limit, cancel, synced).map(|()| OK).map_err(|error| or_key(error, key))
+    })
+}
+
+/// Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error, borrowed
+/// for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
+pub type gocore_etcd_kv_view_callback =
+    Option<extern "C" fn(user_data: *mut c_void, revision: i64, problem: *const gocore_etcd_error)>;
+
+/// Runs `callback` as soon as the range was read, and then whenever the view has changed. `*subscription` is the
+/// subscription.
+///
+/// A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it is
+/// cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
+///
+/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
+/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_on_change(
+    view: *mut gocore_etcd_kv_view,
+    callback: gocore_etcd_kv_view_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("kv_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let KvViewShared { view, client, .. } = &*handle(op, "view", view)?;
+        let revisions = stream::unfold(view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
+        let call = move |user_data, revision: Result<i64>| match revision {
+            Ok(revision) => callback(user_data, revision, ptr::null()),
+            Err(problem) => callback(user_data, 0, &problem.into()),
+        };
+        subscribe(op, client, revisions, user, call, |events| out.give(events.into()))
+    })
+}
+
+/// Frees a view, which ends it. NULL is allowed.
+///
+/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_view_free(view: *mut gocore_etcd_kv_view) {
+    out::free(view);
+}

@@ -1,0 +1,107 @@
+//! Leases: callbacks
+//!
+//! Granting and releasing a lease without blocking, and a callback for its loss.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::bridge::{CancelToken, failed};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::listen;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held;
+use crate::common::held::loss::{self, gocore_etcd_lost_callback};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::lease::{self, gocore_etcd_lease};
+
+/// Receives the result of gocore_etcd_lease_grant_async. With GOCORE_ETCD_STATUS_OK `lease` is the lease and `err` is
+/// NULL. Otherwise `lease` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_lease_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        lease: *mut gocore_etcd_lease,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// As gocore_etcd_lease_grant, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_lease_grant. At the time limit the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request
+/// is in flight.
+///
+/// Ownership: the callback owns its lease and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_grant_async(
+    client: *mut gocore_etcd_client,
+    ttl_ms: i64,
+    timeout_ms: i64,
+    callback: gocore_etcd_lease_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("lease.grant_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = lease::grant(op, &client, ttl_ms)?;
+        let limits = (limit(op, timeout_ms)?, CancelToken::new());
+        if client.closing.is_cancelled() {
+            return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+        }
+        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: gocore_etcd_lease::new })
+    })
+}
+
+/// As gocore_etcd_lease_release, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_lease_release.
+///
+/// Ownership: borrows `lease`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_release_async(
+    lease: *mut gocore_etcd_lease,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("lease.release_async", callback, (user_data, user_free), err, |op| {
+        let lease = handle(op, "lease", lease)?;
+        let (released, limit) = (lease.held.clone(), limit(op, timeout_ms)?);
+        Ok(held::change_async(op, &lease.client, "", limit, async move { released.release().await }))
+    })
+}
+
+/// Runs `callback` once when the lease is lost, or at once if it has already been lost. It does not run when the lease
+/// is released (by gocore_etcd_lease_release, by freeing it, by closing the client); the subscription ends then.
+/// `*subscription` is the subscription.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. The subscription does not keep the lease alive. Errors: INVALID_ARGUMENT;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_on_lost(
+    lease: *mut gocore_etcd_lease,
+    callback: gocore_etcd_lost_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("lease.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let lease = handle(op, "lease", lease)?;
+        loss::on_lost(op, &lease, callback, user, out)
+    })
+}

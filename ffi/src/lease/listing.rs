@@ -1,0 +1,112 @@
+//! List of leases
+//!
+//! The ids of all leases in etcd.
+
+use std::ffi::c_void;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::Limit;
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{getter, handle};
+use crate::common::callback::completion::begin;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out};
+use crate::common::request::{Request, ready};
+use crate::common::subscription::gocore_etcd_user_free;
+use crate::lease::by_id::request;
+
+/// The ids of leases.
+///
+/// Ownership: freed with gocore_etcd_lease_listing_free. Threads: any number may read it at once.
+pub struct gocore_etcd_lease_listing(Vec<i64>);
+
+/// Receives the result of gocore_etcd_leases_list_async. With another status than GOCORE_ETCD_STATUS_OK, `listing` is
+/// NULL. The callback owns it and `err`, and must free them.
+pub type gocore_etcd_leases_list_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        listing: *mut gocore_etcd_lease_listing,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Request<gocore_etcd_lease_listing>> {
+    request(op, client, timeout_ms, |leases| async move { leases.list().await.map(gocore_etcd_lease_listing) })
+}
+
+/// Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease that
+/// was just granted at another member may be missing.
+///
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
+///
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
+/// PERMISSION_DENIED if the user may not
+/// read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leases_list(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    listing: *mut *mut gocore_etcd_lease_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "leases.list";
+    enter(op, err, || {
+        let out = Out::new(op, "listing", listing)?;
+        let client = handle(op, "client", client)?;
+        let work = list(op, &client, timeout_ms)?;
+        out.give(client.wait(op, Limit::Never, work)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_leases_list, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
+///
+/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leases_list_async(
+    client: *mut gocore_etcd_client,
+    timeout_ms: i64,
+    callback: gocore_etcd_leases_list_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("leases.list_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let work = list(op, &client, timeout_ms)?;
+        ready(op, client, work)
+    })
+}
+
+/// The number of leases.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_lease_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.len())
+}
+
+/// The id at `index`, or 0 beyond the last.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_listing_id(listing: *const gocore_etcd_lease_listing, index: usize) -> i64 {
+    getter(listing, 0, |listing| listing.0.get(index).copied().unwrap_or(0))
+}
+
+/// Frees `listing`. NULL is allowed.
+///
+/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lease_listing_free(listing: *mut gocore_etcd_lease_listing) {
+    out::free(listing);
+}

@@ -1,0 +1,107 @@
+//! Lock: callbacks
+//!
+//! Acquiring and releasing a lock without blocking, and a callback for its loss.
+
+use std::ffi::{c_char, c_void};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::stream::listen;
+use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held;
+use crate::common::held::loss::{self, gocore_etcd_lost_callback};
+use crate::common::held::owned::gocore_etcd_lock;
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::lock::{LockRequest, gocore_etcd_lock_options};
+
+/// Receives the result of gocore_etcd_lock_acquire_async. With GOCORE_ETCD_STATUS_OK `lock` is the held lock and `err`
+/// is NULL. Otherwise `lock` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_lock_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        lock: *mut gocore_etcd_lock,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// As gocore_etcd_lock_acquire, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_lock_acquire. The callback receives CANCELLED after cancellation,
+/// DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the lock was acquired
+/// first. The client's handle may be freed while the call is in flight.
+///
+/// Ownership: the callback owns its lock and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_acquire_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_char,
+    options: *const gocore_etcd_lock_options,
+    timeout_ms: i64,
+    cancel: *const gocore_etcd_cancel_token,
+    callback: gocore_etcd_lock_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("lock.acquire_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let request = LockRequest::read(op, key, options)?;
+        let limits = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let work = request.acquire(op, &client)?;
+        Ok(Ready { owner: client, limits, key: request.key, writes: false, work, make: gocore_etcd_lock::new })
+    })
+}
+
+/// As gocore_etcd_lock_unlock, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns. The lock counts as not held as soon as the call begins.
+///
+/// The other parameters are those of gocore_etcd_lock_unlock.
+///
+/// Ownership: borrows `lock`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_unlock_async(
+    lock: *mut gocore_etcd_lock,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("lock.unlock_async", callback, (user_data, user_free), err, |op| {
+        let lock = handle(op, "lock", lock)?;
+        let (released, limit) = (lock.held.clone(), limit(op, timeout_ms)?);
+        Ok(held::change_async(op, &lock.client, lock.held.key(), limit, async move { released.unlock().await }))
+    })
+}
+
+/// Runs `callback` once when the lock is lost, or at once if it has already been lost. It does not run when the lock is
+/// released (by gocore_etcd_lock_unlock, by freeing it, by closing the client); the subscription ends then.
+/// `*subscription` is the subscription.
+///
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Threads: any; never waits. The subscription does not keep the lock held. Errors: INVALID_ARGUMENT;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_on_lost(
+    lock: *mut gocore_etcd_lock,
+    callback: gocore_etcd_lost_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("lock.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let lock = handle(op, "lock", lock)?;
+        loss::on_lost(op, &lock, callback, user, out)
+    })
+}

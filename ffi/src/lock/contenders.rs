@@ -1,0 +1,241 @@
+//! Contenders
+//!
+//! Who holds a lock or leads an election, and who waits. Listings are plain values: they belong to no client and
+//! outlive it.
+
+use std::ffi::{c_char, c_void};
+use std::mem::take;
+use std::ptr;
+
+use gocore_etcd_core::bridge::{CancelToken, checked_contenders, unix_millis};
+use gocore_etcd_core::{Contender, ContenderKind};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{getter, handle, limit, text};
+use crate::common::callback::completion::{Ready, begin};
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::out::{self, Out, Plain, Text};
+use crate::common::subscription::gocore_etcd_user_free;
+
+/// A holder of a lock or leadership, or a waiter for it.
+///
+/// Ownership: borrowed from its listing. Threads: any number may read it at once.
+pub struct gocore_etcd_contender {
+    identity: Text,
+    host: Text,
+    program: Text,
+    value: Contender,
+}
+
+/// Contenders in order of arrival.
+///
+/// Ownership: freed with gocore_etcd_contender_listing_free. Threads: any number may read it at once.
+pub struct gocore_etcd_contender_listing(Vec<gocore_etcd_contender>);
+
+impl From<Vec<Contender>> for gocore_etcd_contender_listing {
+    fn from(contenders: Vec<Contender>) -> Self {
+        let convert = |mut value: Contender| gocore_etcd_contender {
+            identity: take(&mut value.identity).into(),
+            host: take(&mut value.host).into(),
+            program: take(&mut value.program).into(),
+            value,
+        };
+        Self(contenders.into_iter().map(convert).collect())
+    }
+}
+
+/// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist, the
+/// contenders of the lock come first. If the user may read only locks or only elections, those are listed.
+///
+/// `timeout_ms`: 0 is the client's request timeout for each request.
+///
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
+/// INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contenders_list(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    timeout_ms: i64,
+    listing: *mut *mut gocore_etcd_contender_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "contenders.list";
+    enter(op, err, || {
+        let out = Out::new(op, "listing", listing)?;
+        let client = handle(op, "client", client)?;
+        let (name, limit) = (text(op, "name", name)?, limit(op, timeout_ms)?);
+        out.give(client.wait(op, limit, checked_contenders(&client.client, name)?)?.into());
+        Ok(OK)
+    })
+}
+
+/// Receives the result of gocore_etcd_contenders_list_async. With GOCORE_ETCD_STATUS_OK `err` is NULL. Otherwise
+/// `listing` is NULL. The callback owns both and must free them.
+pub type gocore_etcd_contenders_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        listing: *mut gocore_etcd_contender_listing,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// As gocore_etcd_contenders_list, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_contenders_list.
+///
+/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contenders_list_async(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    timeout_ms: i64,
+    callback: gocore_etcd_contenders_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("contenders.list_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let (name, limits) = (text(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let work = checked_contenders(&client.client, name)?;
+        let make = |contenders, _| gocore_etcd_contender_listing::from(contenders);
+        Ok(Ready { owner: client, limits, key: name.to_owned(), writes: false, work, make })
+    })
+}
+
+/// The number of contenders.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_contender_listing) -> usize {
+    getter(listing, 0, |listing| listing.0.len())
+}
+
+/// The contender at `index`, or NULL beyond the last.
+///
+/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_listing_contender(
+    listing: *const gocore_etcd_contender_listing,
+    index: usize,
+) -> *const gocore_etcd_contender {
+    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), ptr::from_ref))
+}
+
+/// Frees a listing and its contenders. NULL is allowed.
+///
+/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_listing_free(listing: *mut gocore_etcd_contender_listing) {
+    out::free(listing);
+}
+
+/// Whether it contends in an election. False for a lock.
+///
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_etcd_contender) -> bool {
+    getter(contender, false, |contender| contender.value.kind == ContenderKind::Election)
+}
+
+/// Whether it holds the lock or leads. False if it waits.
+///
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_contender) -> bool {
+    getter(contender, false, |contender| contender.value.holds)
+}
+
+/// Whether it shares the lock with others: a reader, or a contender with a limit above 1.
+///
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_contender) -> bool {
+    getter(contender, false, |contender| contender.value.shared)
+}
+
+/// The limit that it has asked for, if that is above 1. Otherwise 0.
+///
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_contender) -> i64 {
+    getter(contender, 0, |contender| contender.value.limit.map_or(0, i64::from))
+}
+
+/// What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
+///
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+/// Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_identity(
+    contender: *const gocore_etcd_contender,
+    len: *mut usize,
+) -> *const c_char {
+    let len = Plain::new(len);
+    getter(contender, ptr::null(), |contender| contender.identity.borrowed(&len))
+}
+
+/// The fencing token that it has, or will have once it holds.
+///
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_contender) -> i64 {
+    getter(contender, 0, |contender| contender.value.token)
+}
+
+/// The id of its lease.
+///
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_contender) -> i64 {
+    getter(contender, 0, |contender| contender.value.lease)
+}
+
+/// The host name of its process. Empty if it is unknown, as for programs that use the Go package. `*len` (which may be
+/// NULL) is its length.
+///
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+/// Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_host(
+    contender: *const gocore_etcd_contender,
+    len: *mut usize,
+) -> *const c_char {
+    let len = Plain::new(len);
+    getter(contender, ptr::null(), |contender| contender.host.borrowed(&len))
+}
+
+/// The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
+///
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
+/// Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_program(
+    contender: *const gocore_etcd_contender,
+    len: *mut usize,
+) -> *const c_char {
+    let len = Plain::new(len);
+    getter(contender, ptr::null(), |contender| contender.program.borrowed(&len))
+}
+
+/// The id of its process. 0 if it is unknown.
+///
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_contender) -> i64 {
+    getter(contender, 0, |contender| contender.value.pid.into())
+}
+
+/// When its session started, in milliseconds since 1970. 0 if it is unknown.
+///
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_contender_since_ms(contender: *const gocore_etcd_contender) -> i64 {
+    getter(contender, 0, |contender| contender.value.since.map_or(0, unix_millis))
+}

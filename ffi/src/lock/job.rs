@@ -1,0 +1,284 @@
+//! Jobs
+//!
+//! Jobs that start once in a period, on whichever host asks first.
+//!
+//! A due time is started at most once, unless `retry` is set, and never after a later one. A run holds the lock of the
+//! job's name, so runs never overlap, under the conditions of the section "Lock". A cluster that is restored from a
+//! backup forgets the runs since the backup.
+
+pub mod listing;
+
+use std::ffi::{c_char, c_void};
+use std::ptr;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, checked_once, invalid, lock_of_run, unix_millis};
+use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
+
+use crate::client::gocore_etcd_client;
+use crate::common::args::{
+    Handle, Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, optional_text, text,
+};
+use crate::common::callback::completion::{Callback, Ready, begin};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::owned::gocore_etcd_lock;
+use crate::common::held::{self, HeldShared};
+use crate::common::out::{self, Out};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+
+/// The last millisecond of the year 9999.
+const MAX_DUE_MS: i64 = 253_402_300_799_000;
+
+/// When a job is due, and how it runs. Set either `every_ms` or `due_ms`.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_once_options {
+    /// Set by GOCORE_ETCD_ONCE_OPTIONS_INIT.
+    pub struct_size: usize,
+    /// The job is due at each multiple of this period since 1970 in UTC. The call is for the last such time by this
+    /// host's clock.
+    pub every_ms: i64,
+    /// The call is for this due time, in milliseconds since 1970. All hosts must pass the same time. The call does not
+    /// wait for it.
+    pub due_ms: i64,
+    /// The TTL of the run's lock, as in gocore_etcd_lock_options.
+    pub ttl_ms: i64,
+    /// 1: start the period again if its last run has failed or was interrupted.
+    pub retry: i32,
+    /// Must be zero.
+    pub reserved: i32,
+}
+
+// SAFETY: repr(C), begins with the size; numbers.
+unsafe impl Input for gocore_etcd_once_options {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+}
+
+fn read_options(op: &'static str, options: *const gocore_etcd_once_options) -> Result<OnceOptions> {
+    let options = input(op, "options", options)?.ok_or_else(|| invalid(op, "options", "must not be NULL"))?;
+    must_be_zero(op, "options.reserved", options.reserved)?;
+    let schedule = match (milliseconds(op, "options.every_ms", options.every_ms)?, options.due_ms) {
+        (_, ..0) => return Err(invalid(op, "options.due_ms", "must not be negative")),
+        (_, MAX_DUE_MS..) => return Err(invalid(op, "options.due_ms", "must be before the year 10000")),
+        (Duration::ZERO, due @ 1..) => OnceOptions::due(SystemTime::UNIX_EPOCH + Duration::from_millis(due as u64)),
+        (every, 0) if !every.is_zero() => OnceOptions::every(every),
+        _ => return Err(invalid(op, "options", "must have either every_ms or due_ms")),
+    };
+    Ok(schedule.ttl(milliseconds(op, "options.ttl_ms", options.ttl_ms)?).retry(flag(
+        op,
+        "options.retry",
+        options.retry,
+    )?))
+}
+
+/// A started run of a job. It holds the job's lock. If it is freed or lost before gocore_etcd_run_finish, it counts as
+/// interrupted.
+///
+/// Ownership: freed with gocore_etcd_run_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_run(ForkGuarded<Arc<HeldShared<Run>>>);
+
+impl Handle for gocore_etcd_run {
+    type Shared = HeldShared<Run>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Run>>> {
+        &self.0
+    }
+}
+
+impl gocore_etcd_run {
+    fn new(run: Run, client: Arc<ClientShared>) -> Self {
+        Self(ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(run), client })))
+    }
+}
+
+/// Starts the job `name` if no host has started it in this period. `*run` is the run.
+///
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
+/// NULL. It is also the result, with a warning in the log, while an earlier run or somebody else holds the lock `name`.
+/// The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
+/// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
+/// DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_job_once(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    options: *const gocore_etcd_once_options,
+    timeout_ms: i64,
+    run: *mut *mut gocore_etcd_run,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "job.once";
+    enter(op, err, || {
+        let out = Out::new(op, "run", run)?;
+        let client = handle(op, "client", client)?;
+        let (name, limit) = (text(op, "name", name)?, limit(op, timeout_ms)?);
+        let starting = checked_once(&client.client, name, read_options(op, options)?)?;
+        match client.wait(op, limit, starting).map_err(|error| given_up(error, limit, name))? {
+            Some(run) => out.give(gocore_etcd_run::new(run, client)),
+            None => return Ok(ErrorKind::NotAcquired.into()),
+        }
+        Ok(OK)
+    })
+}
+
+/// Receives the result of gocore_etcd_job_once_async. With GOCORE_ETCD_STATUS_OK `run` is the run. Otherwise it is
+/// NULL. `err` is NULL with GOCORE_ETCD_STATUS_OK and GOCORE_ETCD_STATUS_NOT_ACQUIRED. The callback owns both and must
+/// free them.
+pub type gocore_etcd_once_callback = Option<
+    extern "C" fn(
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        run: *mut gocore_etcd_run,
+        err: *mut gocore_etcd_error,
+    ),
+>;
+
+/// Reports a call without a run as the blocking function does.
+struct OnceCallback(extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_run, *mut gocore_etcd_error));
+
+impl Callback<Option<gocore_etcd_run>> for OnceCallback {
+    fn call(
+        self,
+        user_data: *mut c_void,
+        status: gocore_etcd_status,
+        made: Option<Option<gocore_etcd_run>>,
+        err: *mut gocore_etcd_error,
+    ) {
+        let status = if matches!(made, Some(None)) { ErrorKind::NotAcquired.into() } else { status };
+        self.0(user_data, status, made.flatten().map_or(ptr::null_mut(), out::given), err);
+    }
+}
+
+/// As gocore_etcd_job_once, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_job_once.
+///
+/// Ownership: the callback owns its run and error; `user_data` is given back by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+/// runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_job_once_async(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    options: *const gocore_etcd_once_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_once_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let (name, limits) = (text(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let work = checked_once(&client.client, name, read_options(op, options)?)?;
+        let make = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
+        Ok(Ready { owner: client, limits, key: name.to_owned(), writes: true, work, make })
+    })
+}
+
+/// The due time that this run is for, in milliseconds since 1970.
+///
+/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
+    getter(run, 0, |run| unix_millis(run.0.peek().held.due()))
+}
+
+/// 1 for the first run of this due time, and more for retries.
+///
+/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
+    getter(run, 0, |run| run.0.peek().held.attempt().into())
+}
+
+/// A handle of the run's lock, for its token, guarded writes and its loss.
+///
+/// Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
+/// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
+    getter(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
+        Ok(run) => out::given(gocore_etcd_lock::sharing(lock_of_run(&run.held), run.client.clone())),
+        Err(_) => ptr::null_mut(),
+    })
+}
+
+/// Records the result of a run, and releases its lock.
+fn finishing(
+    op: &'static str,
+    run: &Arc<Run>,
+    failure: *const c_char,
+) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
+    let (run, failure) = (run.clone(), optional_text(op, "failure", failure)?.map(str::to_owned));
+    Ok(async move {
+        match failure {
+            Some(reason) => run.fail(&reason).await,
+            None => run.finish().await,
+        }
+    })
+}
+
+/// Records the result of the run, and releases its lock. Idempotent: the result of the first call is the one that
+/// counts. The handle must still be freed.
+///
+/// `failure` may be NULL: the run has succeeded. Otherwise it has failed, and the first 200 characters are stored as
+/// the reason. `timeout_ms`: 0 is the client's request timeout for each request.
+///
+/// Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: INVALID_ARGUMENT;
+/// LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. After
+/// an error the run may count as interrupted. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_finish(
+    run: *mut gocore_etcd_run,
+    failure: *const c_char,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "job.finish";
+    enter(op, err, || {
+        let run = handle(op, "run", run)?;
+        held::change(op, &run.client, run.held.key(), timeout_ms, finishing(op, &run.held, failure)?)
+    })
+}
+
+/// As gocore_etcd_run_finish, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_run_finish.
+///
+/// Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_finish_async(
+    run: *mut gocore_etcd_run,
+    failure: *const c_char,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("job.finish_async", callback, (user_data, user_free), err, |op| {
+        let run = handle(op, "run", run)?;
+        let (finishing, limit) = (finishing(op, &run.held, failure)?, limit(op, timeout_ms)?);
+        Ok(held::change_async(op, &run.client, run.held.key(), limit, finishing))
+    })
+}
+
+/// Frees a run. If it was not finished, its lock is released in the background, and it counts as interrupted. NULL is
+/// allowed.
+///
+/// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_run_free(run: *mut gocore_etcd_run) {
+    out::free(run);
+}

@@ -1,0 +1,280 @@
+//! Registration: a registered instance
+//!
+//! Reading, changing and ending a registration.
+
+pub mod callbacks;
+
+use std::ffi::{CString, c_char};
+use std::ptr;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{ForkGuarded, begun_pause, invalid};
+use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
+
+use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_text};
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::{OK, enter};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::executor::events::Events;
+use crate::common::held::{self, HeldShared};
+use crate::common::out;
+use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
+
+/// The instance is in etcd, and its lease is renewed.
+pub const GOCORE_ETCD_REGISTRATION_REGISTERED: i32 = 1;
+/// A renewal is overdue, so etcd may be unavailable. Others still see the instance.
+pub const GOCORE_ETCD_REGISTRATION_SUSPECT: i32 = 2;
+/// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
+pub const GOCORE_ETCD_REGISTRATION_RECOVERING: i32 = 3;
+/// Another process has registered the same id later. That registration has the id now, and this one has stopped.
+pub const GOCORE_ETCD_REGISTRATION_CONFLICT: i32 = 4;
+/// It was deregistered, or its client was closed. No other state follows.
+pub const GOCORE_ETCD_REGISTRATION_DEREGISTERED: i32 = 5;
+/// The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends.
+pub const GOCORE_ETCD_REGISTRATION_PAUSED: i32 = 6;
+
+/// A change of a registered instance.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct gocore_etcd_descriptor_update {
+    /// Set by GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT.
+    pub struct_size: usize,
+    /// The new address. NULL: no change.
+    pub address: *const c_char,
+    /// The new metadata, which replaces all old metadata. NULL: no change. To remove all metadata, pass any other
+    /// pointer with a length of 0.
+    pub metadata: *const gocore_etcd_metadata,
+    /// How many entries there are.
+    pub metadata_len: usize,
+}
+
+// SAFETY: repr(C), begins with the size; numbers and raw pointers.
+unsafe impl Input for gocore_etcd_descriptor_update {
+    const FIRST_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
+}
+
+pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descriptor_update) -> Result<DescriptorUpdate> {
+    let given = input(op, "update", update)?.ok_or_else(|| invalid(op, "update", "must not be NULL"))?;
+    let changes_metadata = !given.metadata.is_null() || given.metadata_len != 0;
+    let metadata = || descriptor::metadata(op, "update.metadata", given.metadata, given.metadata_len);
+    Ok(DescriptorUpdate {
+        address: optional_text(op, "update.address", given.address)?.map(str::to_owned),
+        metadata: changes_metadata.then(metadata).transpose()?,
+    })
+}
+
+/// A registered instance. It stays registered until it is deregistered or freed, or its client is closed.
+///
+/// Ownership: freed with gocore_etcd_registration_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_registration {
+    shared: ForkGuarded<Arc<HeldShared<Registration>>>,
+    key: CString,
+    check: ForkGuarded<Option<CheckCallbacks>>,
+}
+
+/// The callbacks of a health check. Dropping this ends them.
+pub(crate) struct CheckCallbacks(pub(crate) Arc<Events>);
+
+impl Drop for CheckCallbacks {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
+impl Handle for gocore_etcd_registration {
+    type Shared = HeldShared<Registration>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Registration>>> {
+        &self.shared
+    }
+}
+
+impl gocore_etcd_registration {
+    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>, check: Option<CheckCallbacks>) -> Self {
+        // Cannot fail: the core refuses names with NUL.
+        let key = CString::new(registration.key()).unwrap_or_default();
+        let shared = ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(registration), client }));
+        Self { shared, key, check: ForkGuarded::new(check) }
+    }
+}
+
+/// Reads from the registration. Returns `zero` for NULL and in a forked child.
+fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, of: impl FnOnce(&Registration) -> R) -> R {
+    getter(registration, zero, |registration| {
+        registration.shared.get("registration").map_or(zero, |shared| of(&shared.held))
+    })
+}
+
+/// The full key of the instance in etcd, for reading and watching keys.
+///
+/// Ownership: text that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors: none.
+/// Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_registration) -> *const c_char {
+    getter(registration, ptr::null(), |registration| registration.key.as_ptr())
+}
+
+/// The newest descriptor of the instance, even if it is not in etcd yet. The result does not change when the
+/// registration is updated later.
+///
+/// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
+/// `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_info(
+    registration: *const gocore_etcd_registration,
+) -> *mut gocore_etcd_instance {
+    read(registration, ptr::null_mut(), |registration| out::given(registration.info().into()))
+}
+
+/// The id of the instance's current lease. It changes whenever the instance is registered again.
+///
+/// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_lease_id(registration: *const gocore_etcd_registration) -> i64 {
+    read(registration, 0, Registration::lease_id)
+}
+
+/// The current state: one of GOCORE_ETCD_REGISTRATION_…. This read compares clocks itself: a process that was stopped
+/// for longer than the TTL sees GOCORE_ETCD_REGISTRATION_RECOVERING in its first read.
+///
+/// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etcd_registration) -> i32 {
+    read(registration, 0, |registration| registration.state() as i32)
+}
+
+/// Changes the address or metadata of the instance. The lease stays the same, and watchers of the service see a
+/// modification. Fields that are NULL in `update` stay as they are.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
+/// blocks for one request. Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the
+/// change is kept and written as soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it
+/// was deregistered. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_update(
+    registration: *mut gocore_etcd_registration,
+    update: *const gocore_etcd_descriptor_update,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "registration.update";
+    enter(op, err, || {
+        let registration = handle(op, "registration", registration)?;
+        let update = read_update(op, update)?;
+        let updated = registration.held.clone();
+        let updated = async move { updated.update(update).await };
+        held::change(op, &registration.client, registration.held.key(), timeout_ms, updated)
+    })
+}
+
+/// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or while
+/// the program cannot serve. gocore_etcd_registration_resume puts it back. An update meanwhile is kept for later.
+/// Deregistering and closing work as always.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
+/// already.
+///
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers; CONFLICT
+/// if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_pause(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    pause("registration.pause", registration, true, timeout_ms, err)
+}
+
+/// Ends the effect of gocore_etcd_registration_pause.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is not
+/// paused; one more if the lease has ended meanwhile.
+///
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT; CONFLICT if another process has registered the id meanwhile, which keeps it; DEADLINE_EXCEEDED if
+/// etcd is unavailable: the instance is written as soon as etcd answers; CLOSED if it was deregistered. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_resume(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    pause("registration.resume", registration, false, timeout_ms, err)
+}
+
+fn pause(
+    op: &'static str,
+    registration: *mut gocore_etcd_registration,
+    is_paused: bool,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    enter(op, err, || {
+        let registration = handle(op, "registration", registration)?;
+        // A refused time limit must change nothing.
+        limit(op, timeout_ms)?;
+        let paused = begun_pause(&registration.held, is_paused);
+        held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
+    })
+}
+
+/// Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first. The
+/// handle must still be freed.
+///
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+///
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
+/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
+/// ends by itself after its TTL. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_deregister(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "registration.deregister";
+    enter(op, err, || {
+        let registration = handle(op, "registration", registration)?;
+        let ended = registration.held.clone();
+        let ended = async move { ended.deregister().await };
+        held::change(op, &registration.client, registration.held.key(), timeout_ms, ended)
+    })
+}
+
+/// Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has returned
+/// and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
+///
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+///
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`;
+/// blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
+/// DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_cancel_wait(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "registration.cancel_wait";
+    enter(op, err, || {
+        handle(op, "registration", registration)?;
+        let limit = limit(op, timeout_ms)?;
+        let mut events = None;
+        getter(registration, (), |it| events = it.check.peek().as_ref().map(|check| check.0.clone()));
+        events.map_or(Ok(()), |events| events.cancel_wait(op, limit)).map(|()| OK)
+    })
+}
+
+/// Frees a registration. If the instance is still registered, it is deregistered in the background;
+/// gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
+///
+/// Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
+/// 0.1.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_free(registration: *mut gocore_etcd_registration) {
+    out::free(registration);
+}

@@ -1,0 +1,156 @@
+//! Registration: callbacks
+//!
+//! Changing and ending a registration without blocking, and a callback for its state.
+
+use std::ffi::c_void;
+
+use futures_util::stream;
+use gocore_etcd_core::bridge::{begun_pause, checked_update};
+use gocore_etcd_core::{RegistrationChanges, Result};
+
+use crate::common::args::{handle, limit};
+use crate::common::callback::completion::begin;
+use crate::common::callback::stream::{listen, subscribe};
+use crate::common::callback::user_data::UserData;
+use crate::common::client_shared::ClientShared;
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held;
+use crate::common::held::state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::out::Out;
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_registration, read_update};
+
+/// Runs `callback` with the current state of the registration, and then at every change. `*subscription` is the
+/// subscription.
+///
+/// A slow callback may miss states, but not the newest one. After GOCORE_ETCD_REGISTRATION_DEREGISTERED it is not
+/// called again. gocore_etcd_client_close deregisters, and no callback begins after that. `user_free` runs when the
+/// subscription has ended.
+///
+/// Ownership: borrows `registration`, which it does not keep registered; the caller frees `*subscription` (which ends
+/// it) and `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_on_state(
+    registration: *mut gocore_etcd_registration,
+    callback: gocore_etcd_registration_state_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    listen("registration.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+        let registration = handle(op, "registration", registration)?;
+        on_state(op, &registration.client, registration.held.changes(), callback, user, out)
+    })
+}
+
+/// As gocore_etcd_registration_update, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_registration_update.
+///
+/// Ownership: borrows `registration`, which may be freed at once: it is then deregistered after the change; `update` is
+/// only read during the call; the callback owns its error; `user_data` is given back by `user_free` after the callback,
+/// or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT:
+/// nothing changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an
+/// error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_update_async(
+    registration: *mut gocore_etcd_registration,
+    update: *const gocore_etcd_descriptor_update,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("registration.update_async", callback, (user_data, user_free), err, |op| {
+        let registration = handle(op, "registration", registration)?;
+        let (update, limit) = (read_update(op, update)?, limit(op, timeout_ms)?);
+        let updated = checked_update(&registration.held, update)?;
+        // If the handle is freed meanwhile, the instance is deregistered only after the change.
+        let kept = registration.clone();
+        let work = async move {
+            let updated = updated.await;
+            drop(kept);
+            updated
+        };
+        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+    })
+}
+
+/// As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_registration_pause.
+///
+/// Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered; the
+/// callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an error;
+/// the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if
+/// the system provides no thread: the instance is removed nevertheless. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_pause_async(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("registration.pause_async", callback, (user_data, user_free), err, |op| {
+        let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
+        let work = begun_pause(&registration.held, true);
+        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+    })
+}
+
+/// As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
+///
+/// The other parameters are those of gocore_etcd_registration_resume.
+///
+/// Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
+/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_resume_async(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("registration.resume_async", callback, (user_data, user_free), err, |op| {
+        let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
+        let work = begun_pause(&registration.held, false);
+        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+    })
+}
+
+/// As gocore_etcd_registration_deregister, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_registration_deregister.
+///
+/// Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
+/// error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
+/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.2.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_registration_deregister_async(
+    registration: *mut gocore_etcd_registration,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    begin("registration.deregister_async", callback, (user_data, user_free), err, |op| {
+        let registration = handle(op, "registration", registration)?;
+        let (ended, limit) = (registration.held.clone(), limit(op, timeout_ms)?);
+        let work = async move { ended.deregister().await };
+        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+    })
+}
