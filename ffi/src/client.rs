@@ -15,7 +15,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, Runtime};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, handle, limit, text};
+use crate::common::args::{Handle, array, getter, handle, limit, shared_getter, text};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -141,7 +141,9 @@ pub extern "C" fn gocore_etcd_client_below(
 /// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
-    getter(client, false, |client| client.shared.get("client.status").is_ok_and(|shared| shared.client.is_connected()))
+    shared_getter(client, false, |client| {
+        client.shared.get("client.status").is_ok_and(|shared| shared.client.is_connected())
+    })
 }
 
 /// The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
@@ -253,7 +255,7 @@ pub extern "C" fn gocore_etcd_client_close(
 /// Ownership: takes `client`. Threads: any; never waits. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
-    out::free(client);
+    out::free_shared(client);
 }
 
 /// Frees a text that a function of this library returned to the caller. NULL is allowed.

@@ -32,7 +32,7 @@ use crate::common::held::owned::Owned;
 use crate::common::out::{Out, Plain};
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
-use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::range::{Use, gocore_etcd_range_options};
 
 /// How to read one key.
 #[derive(Clone, Copy)]

@@ -160,5 +160,5 @@ pub extern "C" fn gocore_etcd_lease_release(
 /// Ownership: takes `lease`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_free(lease: *mut gocore_etcd_lease) {
-    out::free(lease);
+    out::free_shared(lease);
 }

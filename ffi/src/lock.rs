@@ -290,5 +290,5 @@ pub extern "C" fn gocore_etcd_lock_put(
 /// Ownership: takes `lock`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_free(lock: *mut gocore_etcd_lock) {
-    out::free(lock);
+    out::free_shared(lock);
 }

@@ -13,7 +13,7 @@ use std::ffi::{CStr, c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, CheckRequest, Limit, checked_register, health_check};
+use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Limit, checked_register, health_check};
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::client::gocore_etcd_client;
@@ -141,6 +141,7 @@ impl Options {
                 let passes = function(user_data, why.as_mut_ptr().cast(), MAX_WHY - 1);
                 let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
                 let why = if why.is_empty() { "it returned false".to_owned() } else { why.into_owned() };
+                let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };
             let keep = |events: Arc<Events>| check = Some(CheckCallbacks(events));

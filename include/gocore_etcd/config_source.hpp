@@ -217,6 +217,20 @@ public:
                                                         detail::Slot(error));
         });
     }
+    /// Loads the document and returns its warnings: about unknown tags, repeated keys, or a second YAML document, which
+    /// is ignored. Empty on an error.
+    std::vector<std::string> warnings(Timeout timeout, Error &error) const noexcept
+    {
+        return detail::contained(error, [&] {
+            char *lines = nullptr;
+            gocore_etcd_config_source_warnings(handle_.get(), timeout.for_request(), &lines, detail::Slot(error));
+            const detail::Text held(lines);
+            std::vector<std::string> found;
+            for (auto rest = detail::view(lines); !rest.empty(); rest.remove_prefix(found.back().size() + 1))
+                found.emplace_back(rest.substr(0, rest.find('\n')));
+            return found;
+        });
+    }
     /// Replaces the whole document. Returns the revision, or 0 for a file.
     template <typename Options = ConfigSaveOptions>
     int64_t save(const std::string &json, const Options &options, Error &error) const noexcept
@@ -364,6 +378,7 @@ public:
 
     // The same calls with default arguments.
     ConfigDocument load(Error &error) const noexcept { return load({}, error); }
+    std::vector<std::string> warnings(Error &error) const noexcept { return warnings({}, error); }
     int64_t save(const std::string &json, Error &error) const noexcept { return save(json, {}, error); }
     int64_t save_from(const ConfigSource &other, Error &error) const noexcept { return save_from(other, {}, error); }
     std::vector<ConfigVersion> history(Error &error) const noexcept { return history({}, error); }
@@ -386,6 +401,10 @@ public:
     ConfigDocument load(Timeout timeout = {}) const
     {
         return detail::thrown([&](Error &error) { return load(timeout, error); });
+    }
+    std::vector<std::string> warnings(Timeout timeout = {}) const
+    {
+        return detail::thrown([&](Error &error) { return warnings(timeout, error); });
     }
     template <typename Handler> void load_async(Timeout timeout, Handler &&handler) const
     {

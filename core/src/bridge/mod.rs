@@ -3,7 +3,7 @@
 //! # Layout
 //! - `runtime`: one tokio runtime per process, started with the first client and ended after the last;
 //!   `runtime/driver`: which thread runs it
-//! - `signal_mask`: our threads, which receive none of the host's signals
+//! - `signal_mask`: blocks the host's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `checked`: blocking calls whose arguments are checked before they start
 //! - `event_stream`: the events of a watch or an observation, for a consumer in the other language
@@ -51,7 +51,7 @@ pub use per_process::PerProcess;
 pub use queue::{Buffer, CompletionQueue};
 pub use restart_backoff::RestartBackoff;
 pub use runtime::{Runtime, Work};
-pub use signal_mask::{spawn_thread_without_signals, wait_for_threads};
+pub use signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals, wait_for_threads};
 pub use thread_sanitizer::{happens_after, happens_before};
 
 /// The part of a range that begins at `key`.

@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
-use std::sync::mpsc;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::guard::{caught, panic_for_a_test};
 use super::runtime::{Runtime, Work};
 use crate::error::{Error, ErrorKind, Result};
+use crate::mutex::locked;
 use crate::time::Deadline;
 
 /// The time limit of an operation.
@@ -143,14 +144,13 @@ impl Operation {
         cancel: CancelToken,
         work: impl Future<Output = Result<T>> + Send + 'static,
     ) -> Result<T> {
-        let (done, result) = mpsc::sync_channel(1);
-        let complete = move |result| {
-            // The receiver lives below until the result has arrived.
-            drop(done.send(result));
-        };
+        // Not a channel, whose receiver takes a lock that the sender needs: a signal handler may interrupt the wait.
+        let done = Arc::new(OnceLock::new());
+        let sender = done.clone();
+        let complete = move |result| drop(sender.set(Mutex::new(Some(result))));
         let (_, work) = Self::prepare(op, false, limit, cancel, work, complete);
-        let result = runtime.wait_for(work, Duration::MAX, |_| result.recv());
-        result.unwrap_or_else(|_| Err(Error::new(ErrorKind::Internal, op).with_detail("no completion came")))
+        let result = locked(runtime.wait_for(work, Duration::MAX, |_| done.wait())).take();
+        result.unwrap_or_else(|| Err(Error::new(ErrorKind::Internal, op).with_detail("no completion came")))
     }
 
     /// Requests cancellation. The operation may still succeed if it finishes first.

@@ -16,7 +16,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::per_process::PerProcess;
-use super::signal_mask::{BlockedSignals, spawn_thread_without_signals};
+use super::signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind, Result};
@@ -153,19 +153,14 @@ impl Runtime {
     /// is there when `wait` is called. After the timeout the work continues in the background.
     pub fn wait_for<T>(&self, work: Work, timeout: Duration, wait: impl FnOnce(Duration) -> T) -> T {
         let deadline = Deadline::after(timeout);
-        let blocked = BlockedSignals::new();
+        let _blocked = BlockedSignals::new();
         let mut waiter = self.0.driver.begin_wait();
         let Some(work) = waiter.run(work, deadline) else {
             drop(waiter);
-            drop(blocked);
             return wait(Duration::ZERO);
         };
         self.spawn_with_signals_blocked(work);
-        drop(blocked);
-        let result = wait(deadline.remaining().unwrap_or(Duration::MAX));
-        let _blocked = BlockedSignals::new();
-        drop(waiter);
-        result
+        allow_signals(|| wait(deadline.remaining().unwrap_or(Duration::MAX)))
     }
 }
 

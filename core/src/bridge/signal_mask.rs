@@ -1,14 +1,17 @@
-//! The library's threads, and application threads while they run the runtime. They receive none of the host's signals,
-//! only those for their own faults.
+//! Blocks the host's signals in the library's threads, and in application threads while they run the runtime or may hold
+//! a lock that it needs. A signal handler that blocks or calls `exit` there would stop all renewals.
 
+use std::cell::Cell;
+use std::marker::PhantomData;
 use std::mem::MaybeUninit;
 use std::sync::Mutex;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{io, ptr, thread};
 
-use super::per_process::PerProcess;
+use tokio::runtime::Handle;
 
+use super::per_process::PerProcess;
 use crate::mutex::locked;
 
 /// As much as a program's main thread usually has, because callbacks run on these threads.
@@ -48,26 +51,65 @@ pub fn wait_for_threads(limit: Duration, may_end: impl Fn() -> bool) {
         if is_over {
             return;
         }
-        thread::sleep(CHECK_INTERVAL);
+        allow_signals(|| thread::sleep(CHECK_INTERVAL));
     }
 }
 
-/// Blocks the host's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered then.
-pub(super) struct BlockedSignals {
-    before: libc::sigset_t,
+thread_local! {
+    /// The application's mask while a [`BlockedSignals`] is in effect on this thread.
+    static HOST_MASK: Cell<Option<libc::sigset_t>> = const { Cell::new(None) };
+}
+
+/// Blocks the host's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered then. Costs
+/// two system calls, and none inside another one.
+#[derive(Debug)]
+#[must_use]
+pub struct BlockedSignals {
+    is_outermost: bool,
+    _not_send: PhantomData<*const ()>,
 }
 
 impl BlockedSignals {
-    pub(super) fn new() -> Self {
-        Self { before: block_signals() }
+    /// Blocks the signals.
+    #[expect(clippy::new_without_default, reason = "it changes the thread")]
+    pub fn new() -> Self {
+        let is_outermost = HOST_MASK.get().is_none();
+        if is_outermost {
+            HOST_MASK.set(Some(block_signals()));
+        }
+        Self { is_outermost, _not_send: PhantomData }
     }
 }
 
 impl Drop for BlockedSignals {
     fn drop(&mut self) {
-        // SAFETY: `before` is a valid mask; this changes only the calling thread's mask.
-        unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &self.before, ptr::null_mut()) };
+        if self.is_outermost {
+            restore_host_mask();
+        }
     }
+}
+
+/// Runs `work` with the application's signal mask, also inside a [`BlockedSignals`]. For waiting, and for calling the
+/// application's functions. The thread must hold no lock that the runtime needs. While it runs the runtime, signals stay
+/// blocked.
+pub fn allow_signals<T>(work: impl FnOnce() -> T) -> T {
+    struct BlockAgain;
+    impl Drop for BlockAgain {
+        fn drop(&mut self) {
+            HOST_MASK.set(Some(block_signals()));
+        }
+    }
+    let _block_again = (Handle::try_current().is_err() && restore_host_mask()).then(|| BlockAgain);
+    work()
+}
+
+/// Returns false if no [`BlockedSignals`] was in effect.
+fn restore_host_mask() -> bool {
+    // Taken first, because a pending signal's handler runs during the system call and may call the library.
+    let Some(mask) = HOST_MASK.take() else { return false };
+    // SAFETY: `mask` is a valid mask; this changes only the calling thread's mask.
+    unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &mask, ptr::null_mut()) };
+    true
 }
 
 /// Blocks the host's signals in this thread. Returns the previous mask.

@@ -12,7 +12,7 @@ use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, failed, invalid};
+use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Limit, failed, invalid};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
 /// The longest time limit: a year. A longer one is a mistake, or was meant to be -1.
@@ -45,6 +45,12 @@ pub(crate) fn getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R
     // SAFETY: by the header's conventions it is NULL or a live handle of this type.
     let Some(handle) = (unsafe { handle.as_ref() }) else { return zero };
     catch_unwind(AssertUnwindSafe(|| read(handle))).unwrap_or(zero)
+}
+
+/// As [`getter`], with signals blocked, for a value that the runtime changes under a lock.
+pub(crate) fn shared_getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
+    let _blocked = BlockedSignals::new();
+    getter(handle, zero, read)
 }
 
 /// Text in UTF-8 that ends with NUL.

@@ -6,9 +6,10 @@
 
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, guarded};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded};
 
-use crate::common::args::{Handle, getter, optional_handle};
+use crate::common::args::{Handle, optional_handle, shared_getter};
+use crate::common::entry_point::shielded;
 use crate::common::out;
 use gocore_etcd_core::Result;
 
@@ -32,7 +33,7 @@ impl Handle for gocore_etcd_cancel_token {
 /// Ownership: the caller frees it. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_token {
-    let new = guarded("cancel_token.new", || {
+    let new = shielded("cancel_token.new", || {
         Ok(out::given(gocore_etcd_cancel_token(ForkGuarded::new(Arc::new(CancelToken::new())))))
     });
     new.unwrap_or(std::ptr::null_mut())
@@ -45,7 +46,7 @@ pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_toke
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel_token) {
     let op = "cancel_token.cancel";
-    let cancelled = guarded(op, || {
+    let cancelled = shielded(op, || {
         if let Some(token) = optional_handle(op, token)? {
             token.cancel();
         }
@@ -60,7 +61,9 @@ pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel
 /// Ownership: borrows `token`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etcd_cancel_token) -> bool {
-    getter(token, false, |token| token.0.get("cancel_token.is_cancelled").is_ok_and(|token| token.is_cancelled()))
+    shared_getter(token, false, |token| {
+        token.0.get("cancel_token.is_cancelled").is_ok_and(|token| token.is_cancelled())
+    })
 }
 
 /// Frees a token. The calls that it was passed to continue, and it can no longer cancel them. NULL is allowed.
@@ -68,7 +71,7 @@ pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etc
 /// Ownership: takes `token`. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_free(token: *mut gocore_etcd_cancel_token) {
-    out::free(token);
+    out::free_shared(token);
 }
 
 /// The cancel token of a call. NULL means one that is never cancelled.

@@ -1,8 +1,12 @@
 //! The start of every C function, and how a blocking one waits.
+//!
+//! A signal handler must not run while its thread holds a lock that the runtime needs. So signals are blocked in [`enter`],
+//! [`shielded`], `shared_getter` and `free_shared`, and allowed again while the thread waits or runs a function of the
+//! application. Functions that take no such lock save the two system calls.
 
 use std::future::Future;
 
-pub(crate) use gocore_etcd_core::bridge::panic_for_a_test;
+pub(crate) use gocore_etcd_core::bridge::{BlockedSignals, panic_for_a_test};
 use gocore_etcd_core::bridge::{
     CancelToken, Limit, Operation, Runtime, failed, guarded, happens_after, happens_before, maybe_applied, or_key,
 };
@@ -17,8 +21,24 @@ pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS
 /// callback. For example, one has released a lock and the other has acquired it.
 pub(crate) static CALLS: u8 = 0;
 
-/// Runs `work` and catches panics. `*err` is NULL at first, and receives the error if there is one.
+/// Runs `work` with signals blocked and catches panics. For functions without a status.
+pub(crate) fn shielded<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _blocked = BlockedSignals::new();
+    guarded(op, work)
+}
+
+/// Runs `work` with signals blocked and catches panics. `*err` is NULL at first, and receives the error if there is one.
 pub(crate) fn enter(
+    op: &'static str,
+    err: *mut *mut gocore_etcd_error,
+    work: impl FnOnce() -> Result<gocore_etcd_status>,
+) -> gocore_etcd_status {
+    let _blocked = BlockedSignals::new();
+    enter_unshared(op, err, work)
+}
+
+/// As [`enter`], without blocking signals, for work that shares nothing with the runtime.
+pub(crate) fn enter_unshared(
     op: &'static str,
     err: *mut *mut gocore_etcd_error,
     work: impl FnOnce() -> Result<gocore_etcd_status>,

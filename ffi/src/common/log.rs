@@ -7,11 +7,11 @@
 use std::ffi::{CString, c_char, c_void};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, guarded, invalid};
+use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, invalid};
 
 use crate::common::args::{choice, getter, lossy_text};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, enter, shielded};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::{After, Events, Handler};
 use crate::common::executor::{CallbackExecutor, Member};
@@ -94,7 +94,7 @@ pub extern "C" fn gocore_etcd_log_subscribe(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> bool {
     const TARGET: &str = "gocore_etcd::host";
-    let written = guarded("log.write", || {
+    let written = shielded("log.write", || {
         let message = lossy_text("log.write", "message", message)?;
         let level = choice("log.write", "level", level, &LEVELS)?;
         match level {

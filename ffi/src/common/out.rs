@@ -5,7 +5,7 @@ use std::ptr;
 use std::time::Duration;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::invalid;
+use gocore_etcd_core::bridge::{BlockedSignals, invalid};
 
 /// Where C wants a handle. Created before any argument is checked, so that the output is NULL after every failure.
 pub(crate) struct Out<T>(*mut *mut T);
@@ -100,6 +100,12 @@ pub(crate) fn free<T>(value: *mut T) {
         Ok(())
     });
     drop(freed);
+}
+
+/// As [`free`], with signals blocked, for a handle whose content the runtime uses too.
+pub(crate) fn free_shared<T>(value: *mut T) {
+    let _blocked = (!value.is_null()).then(BlockedSignals::new);
+    free(value);
 }
 
 /// Frees what `Out::give_text` passed to C.

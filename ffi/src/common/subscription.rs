@@ -6,10 +6,10 @@
 use std::ffi::c_void;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, guarded};
+use gocore_etcd_core::bridge::ForkGuarded;
 
-use crate::common::args::{Handle, getter, handle, limit, optional_handle};
-use crate::common::entry_point::{OK, enter};
+use crate::common::args::{Handle, handle, limit, optional_handle, shared_getter};
+use crate::common::entry_point::{OK, enter, shielded};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::{self, Events};
 use crate::common::out;
@@ -73,7 +73,7 @@ impl Drop for gocore_etcd_subscription {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocore_etcd_subscription) -> bool {
     let op = "subscription.is_current";
-    getter(subscription, false, |subscription| {
+    shared_getter(subscription, false, |subscription| {
         let (Ok(events), Some(is_current)) = (subscription.events.get(op), &subscription.is_current) else {
             return false;
         };
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocor
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd_subscription) {
     let op = "subscription.cancel";
-    let cancelled = guarded(op, || {
+    let cancelled = shielded(op, || {
         if let Some(events) = optional_handle(op, subscription)? {
             events.cancel();
         }
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd
 /// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
-    guarded("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
+    shielded("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
 }
 
 /// Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on
@@ -140,5 +140,5 @@ pub extern "C" fn gocore_etcd_subscription_cancel_wait(
 /// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_free(subscription: *mut gocore_etcd_subscription) {
-    out::free(subscription);
+    out::free_shared(subscription);
 }

@@ -14,7 +14,7 @@ use gocore_etcd_core::bridge::{Runtime, invalid};
 use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, SourceRequest};
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-use crate::common::args::{Handle, Input, getter, input, milliseconds, optional_text};
+use crate::common::args::{Handle, Input, input, milliseconds, optional_text, shared_getter};
 use crate::common::background::Background;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -139,7 +139,7 @@ fn loaded(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -
 /// Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_notify(source: *const gocore_etcd_config_source) {
-    getter(source, (), |source| {
+    shared_getter(source, (), |source| {
         if let Ok(Location::Custom(source)) = source.shared().get("config.notify").map(|shared| &shared.location) {
             source.notifier().notify();
         }

@@ -21,17 +21,17 @@ use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, guarded, invalid};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, allow_signals, invalid};
 use gocore_etcd_core::config::engine::Engine;
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
 pub(crate) use self::changer::{Changer, Done};
 use self::managed::Validator;
 pub(crate) use self::managed::{Managed, ManagerShared};
-use crate::common::args::{Handle, Input, getter, handle, limit, optional_handle};
+use crate::common::args::{Handle, Input, handle, limit, optional_handle, shared_getter};
 use crate::common::background::{Background, Running};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, enter, shielded};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out};
@@ -229,7 +229,7 @@ pub type gocore_etcd_config_update_callback =
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
     if let Some(draft) = received(draft) {
-        draft.0 = Some(guarded(op, || document(op, "json", json)));
+        draft.0 = Some(shielded(op, || document(op, "json", json)));
     }
 }
 
@@ -238,7 +238,7 @@ type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_
 /// Lets the application change a configuration. None if it has set nothing.
 fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
     let mut draft = gocore_etcd_config_draft(None);
-    change(user_data, json.as_ptr(), &mut draft);
+    allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
     draft.0
 }
 
@@ -279,7 +279,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_config_manager) -> i64 {
-    getter(manager, 0, |manager| {
+    shared_getter(manager, 0, |manager| {
         let age = manager.0.get("config.age").ok().and_then(|shared| shared.managed.engine.age());
         age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
     })
@@ -291,7 +291,7 @@ pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_con
 /// waits. Errors: none; NULL in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_config_manager) -> *mut c_char {
-    getter(manager, ptr::null_mut(), |manager| {
+    shared_getter(manager, ptr::null_mut(), |manager| {
         let shared = manager.0.get("config.get");
         shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.managed.engine.get()).into_raw())
     })
@@ -359,7 +359,7 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
 pub extern "C" fn gocore_etcd_config_manager_last_error(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_error {
-    getter(manager, ptr::null_mut(), |manager| {
+    shared_getter(manager, ptr::null_mut(), |manager| {
         let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.managed.engine.last_error());
         error.map_or(ptr::null_mut(), |error| out::given(error.into()))
     })
@@ -372,7 +372,7 @@ pub extern "C" fn gocore_etcd_config_manager_last_error(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_config_manager) {
     let op = "config.reset";
-    let reset = guarded(op, || {
+    let reset = shielded(op, || {
         if let Some(manager) = optional_handle(op, manager)? {
             manager.stop();
             manager.managed.reset();
@@ -388,5 +388,5 @@ pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_con
 /// Ownership: takes `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_free(manager: *mut gocore_etcd_config_manager) {
-    out::free(manager);
+    out::free_shared(manager);
 }

@@ -117,6 +117,12 @@ impl SourceShared {
         }
     }
 
+    /// Loads the document and blocks until then.
+    fn load(&self, op: &'static str, timeout_ms: i64) -> Result<Document> {
+        let (source, limit) = self.with_limit(limit(op, timeout_ms)?);
+        self.background.wait(op, limit, async move { source.load().await })
+    }
+
     /// The source in etcd for one call, which ends its requests itself.
     pub(crate) fn in_etcd(&self, op: &'static str, limit: Limit) -> Result<EtcdSource> {
         match (&self.location, limit.for_request()) {
@@ -309,11 +315,34 @@ pub extern "C" fn gocore_etcd_config_source_load(
     let op = "config.load";
     enter(op, err, || {
         let (revision, out) = (Plain::new(revision), Out::new(op, "json", json)?);
-        let source = handle(op, "source", source)?;
-        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
-        let document = source.background.wait(op, limit, async move { limited.load().await })?;
+        let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         revision.put(document.revision());
         out.give_text(self::json(&document));
+        Ok(OK)
+    })
+}
+
+/// Loads the document and returns its warnings: about unknown tags, repeated keys, or a second YAML document, which is
+/// ignored. `*warnings` has one line for each, with its position, and is empty if there are none. Each line ends with a
+/// newline. Call this before gocore_etcd_config_source_save_from to check a file.
+///
+/// `timeout_ms` and cost: as for gocore_etcd_config_source_load.
+///
+/// Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors: those of
+/// gocore_etcd_config_source_load. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_source_warnings(
+    source: *mut gocore_etcd_config_source,
+    timeout_ms: i64,
+    warnings: *mut *mut c_char,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.load";
+    enter(op, err, || {
+        let out = Out::new(op, "warnings", warnings)?;
+        let document = handle(op, "source", source)?.load(op, timeout_ms)?;
+        let lines = document.warnings().iter().map(|warning| warning.replace(['\0', '\n'], " ") + "\n");
+        out.give_text(CString::new(lines.collect::<String>()).unwrap_or_default());
         Ok(OK)
     })
 }
@@ -373,8 +402,7 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
         let out = Plain::new(revision);
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
         let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
-        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
-        let document = other.background.wait(op, load_limit, async move { from.load().await })?;
+        let document = other.load(op, timeout_ms)?;
         let key = save.key();
         let saved = source.background.wait(op, save_limit, save.of(document));
         out.put(saved.map_err(|error| given_up(error, save_limit, &key))?);
@@ -387,5 +415,5 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
 /// Ownership: takes `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_free(source: *mut gocore_etcd_config_source) {
-    out::free(source);
+    out::free_shared(source);
 }

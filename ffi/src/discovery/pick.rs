@@ -7,7 +7,9 @@ use std::ffi::{c_char, c_void};
 use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
-use crate::common::args::{Input, array, flag, getter, handle, input, must_be_zero, optional_text, text};
+use crate::common::args::{
+    Input, array, flag, getter, handle, input, must_be_zero, optional_text, shared_getter, text,
+};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out};
@@ -29,7 +31,7 @@ pub struct gocore_etcd_pick_options {
     pub metadata: *const gocore_etcd_metadata,
     /// How many entries there are.
     pub metadata_len: usize,
-    /// Only instances for which this returns true. NULL: all.
+    /// Only instances for which this returns true. It runs with signals blocked. NULL: all.
     pub filter: gocore_etcd_instance_filter,
     /// Passed to `filter`.
     pub user_data: *mut c_void,
@@ -156,7 +158,7 @@ pub extern "C" fn gocore_etcd_service_call_instance(
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
-    getter(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
+    shared_getter(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
 }
 
 /// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
@@ -165,7 +167,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_service_call) {
-    getter(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
+    shared_getter(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
 }
 
 /// Frees a call, which reports nothing. NULL is allowed.
@@ -173,7 +175,7 @@ pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_servi
 /// Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_call) {
-    out::free(call);
+    out::free_shared(call);
 }
 
 /// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for 20

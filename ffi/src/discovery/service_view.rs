@@ -14,7 +14,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, getter, handle, input, limit, milliseconds, text};
+use crate::common::args::{Handle, Input, handle, input, limit, milliseconds, shared_getter, text};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -106,7 +106,7 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
 pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, of: impl FnOnce(&ServiceView) -> R) -> R {
-    getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| of(&shared.view)))
+    shared_getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| of(&shared.view)))
 }
 
 /// The last known instances. Empty before the first read.
@@ -236,5 +236,5 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_free(view: *mut gocore_etcd_service_view) {
-    out::free(view);
+    out::free_shared(view);
 }

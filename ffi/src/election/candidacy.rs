@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, candidacy_news};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, limit};
+use crate::common::args::{Handle, getter, handle, limit, shared_getter};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -162,7 +162,9 @@ fn token(state: CandidacyState) -> i64 {
 
 /// Reads the current state. Returns `zero` for NULL and in a forked child.
 fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, of: impl FnOnce(&Candidacy) -> T) -> T {
-    getter(candidacy, zero, |candidacy| candidacy.shared.get("candidacy").map_or(zero, |shared| of(&shared.candidacy)))
+    shared_getter(candidacy, zero, |candidacy| {
+        candidacy.shared.get("candidacy").map_or(zero, |shared| of(&shared.candidacy))
+    })
 }
 
 /// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
@@ -223,7 +225,7 @@ pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_
 pub extern "C" fn gocore_etcd_candidacy_leadership(
     candidacy: *const gocore_etcd_candidacy,
 ) -> *mut gocore_etcd_leadership {
-    getter(candidacy, ptr::null_mut(), |candidacy| {
+    shared_getter(candidacy, ptr::null_mut(), |candidacy| {
         let Ok(shared) = candidacy.shared.get("candidacy.leadership") else { return ptr::null_mut() };
         let leadership = shared.candidacy.leadership();
         leadership.map_or(ptr::null_mut(), |leadership| {
@@ -311,5 +313,5 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
 /// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
-    out::free(candidacy);
+    out::free_shared(candidacy);
 }

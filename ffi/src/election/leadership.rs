@@ -220,5 +220,5 @@ pub extern "C" fn gocore_etcd_leadership_put(
 /// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_free(leadership: *mut gocore_etcd_leadership) {
-    out::free(leadership);
+    out::free_shared(leadership);
 }

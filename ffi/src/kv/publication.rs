@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, begun_publication_pause, checked_publication_update};
 use gocore_etcd_core::{Publication, Result};
 
-use crate::common::args::{Handle, bytes, getter, handle, limit};
+use crate::common::args::{Handle, bytes, getter, handle, limit, shared_getter};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::listen;
 use crate::common::client_shared::ClientShared;
@@ -41,7 +41,9 @@ impl gocore_etcd_publication {
 
 /// Reads from the publication. Returns 0 for NULL and in a forked child.
 fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, of: impl FnOnce(&Publication) -> R) -> R {
-    getter(publication, R::default(), |it| it.0.get("publication").map_or(R::default(), |shared| of(&shared.held)))
+    shared_getter(publication, R::default(), |it| {
+        it.0.get("publication").map_or(R::default(), |shared| of(&shared.held))
+    })
 }
 
 /// Begins a change, and returns the future that waits until etcd has it.
@@ -308,5 +310,5 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
 /// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
-    out::free(publication);
+    out::free_shared(publication);
 }

@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, or_key};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, getter, handle, limit, refused};
+use crate::common::args::{Handle, bytes, handle, limit, refused, shared_getter};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -44,7 +44,7 @@ impl Handle for gocore_etcd_kv_view {
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
 fn read<R: Copy>(view: *const gocore_etcd_kv_view, zero: R, of: impl FnOnce(&KvView) -> R) -> R {
-    getter(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| of(&shared.view)))
+    shared_getter(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| of(&shared.view)))
 }
 
 /// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the background at
@@ -198,5 +198,5 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_free(view: *mut gocore_etcd_kv_view) {
-    out::free(view);
+    out::free_shared(view);
 }

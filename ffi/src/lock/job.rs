@@ -280,5 +280,5 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 /// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_free(run: *mut gocore_etcd_run) {
-    out::free(run);
+    out::free_shared(run);
 }

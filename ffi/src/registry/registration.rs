@@ -11,7 +11,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, begun_pause, invalid};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
-use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_text};
+use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_text, shared_getter};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -99,7 +99,7 @@ impl gocore_etcd_registration {
 
 /// Reads from the registration. Returns `zero` for NULL and in a forked child.
 fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, of: impl FnOnce(&Registration) -> R) -> R {
-    getter(registration, zero, |registration| {
+    shared_getter(registration, zero, |registration| {
         registration.shared.get("registration").map_or(zero, |shared| of(&shared.held))
     })
 }
@@ -276,5 +276,5 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
 /// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_free(registration: *mut gocore_etcd_registration) {
-    out::free(registration);
+    out::free_shared(registration);
 }

@@ -174,7 +174,7 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
     assert!(String::from_utf8_lossy(&help).contains("the port to serve on (default: 8080)"));
     let mut command = Command::new(program);
     command.args(["--etcd", &server.endpoint(), "--server.port", "9000"]).current_dir(directory.path());
-    command.env("BILLING_CHECK_INTERVAL", "200ms");
+    command.env("BILLING_CHECK", "200ms");
     let mut service = Agent::spawn_command(command);
     assert_eq!(line(&mut service).await.as_deref(), Some("serving at 127.0.0.1:9000"));
     let listed = async |count: usize| {

@@ -1,10 +1,8 @@
 //! The programs in the documents compile without a warning and do what they say.
 
-use std::path::Path;
+use gocore_etcd_tests::{Server, debian, documents, not_run};
 
-use gocore_etcd_tests::{Server, documents, not_to_be_had};
-
-use crate::story::{compile, generated, has_cplusplus, run};
+use crate::story::{compile, compile_with, generated, has_cplusplus, run};
 
 /// The keys that the programs leave in etcd, by language.
 const WRITTEN: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
@@ -16,16 +14,23 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         let (programs, parts): (Vec<_>, Vec<_>) = documents::blocks(language).into_iter().partition(|block| block.runs);
         assert!(!programs.is_empty() && !parts.is_empty(), "{language}: the documents have both");
         for (number, program) in programs.into_iter().enumerate() {
-            if program.code.contains("<nlohmann/") && !Path::new("/usr/include/nlohmann/json.hpp").exists() {
-                not_to_be_had("the program with nlohmann/json", "there is no nlohmann-json3-dev");
-                continue;
+            let mut include = None;
+            if program.code.contains("<nlohmann/") {
+                match debian::unpacked("nlohmann-json3-dev", "./usr/include/nlohmann") {
+                    Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
+                    Err(why) => {
+                        not_run("the program with nlohmann/json", &why);
+                        continue;
+                    }
+                }
             }
             let (document, line) = program.place.rsplit_once(':').expect("with a line");
             // The endpoint comes from the environment, so that the compiled program can be used again.
             let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
             let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
             let source = generated(&format!("document{number}.{language}"), &code);
-            let compiled = compile(source.to_str().expect("text")).display().to_string();
+            let compiled = compile_with(source.to_str().expect("text"), include.as_deref().as_slice());
+            let compiled = compiled.display().to_string();
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
             println!("{}: {}", program.place, String::from_utf8_lossy(&output.stdout));
         }

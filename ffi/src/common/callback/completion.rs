@@ -5,7 +5,7 @@ use std::ptr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, guarded, invalid, or_key};
+use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, allow_signals, guarded, invalid, or_key};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, Pending};
@@ -100,10 +100,12 @@ where
                 });
                 let described = |failure| if writes { given_up(failure, limit, &key) } else { or_key(failure, key) };
                 match made {
-                    Ok(made) => callback.call(user.data(), OK, Some(made), ptr::null_mut()),
+                    Ok(made) => allow_signals(|| callback.call(user.data(), OK, Some(made), ptr::null_mut())),
                     Err(failure) => {
                         let status = failure.kind().into();
-                        callback.call(user.data(), status, None, out::given(described(failure).into()));
+                        allow_signals(|| {
+                            callback.call(user.data(), status, None, out::given(described(failure).into()))
+                        });
                     }
                 }
                 drop(user);

@@ -3,7 +3,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Operation};
+use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, allow_signals};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, Pending};
@@ -52,7 +52,7 @@ struct Loss {
 
 impl Handler for Loss {
     fn call(&mut self, _: &CancelToken) -> After {
-        (self.callback)(self.user.data());
+        allow_signals(|| (self.callback)(self.user.data()));
         After::Over
     }
 }

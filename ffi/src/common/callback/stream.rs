@@ -10,7 +10,7 @@ use std::future::ready;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, StreamExt};
-use gocore_etcd_core::bridge::{CancelToken, EventStream, Limit, Operation, invalid};
+use gocore_etcd_core::bridge::{CancelToken, EventStream, Limit, Operation, allow_signals, invalid};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::user_data::UserData;
@@ -109,7 +109,7 @@ impl<E: Send, F: FnMut(*mut c_void, Result<E>) + Send> Handler for EventHandler<
             Some(event) => {
                 // Dropped before the callback, so that cancelling during the callback ends the source.
                 drop(stream);
-                (self.call)(self.user.data(), event);
+                allow_signals(|| (self.call)(self.user.data(), event));
                 After::More
             }
             None if taken.is_over => After::Over,

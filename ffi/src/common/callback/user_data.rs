@@ -2,7 +2,7 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::Generation;
+use gocore_etcd_core::bridge::{Generation, allow_signals};
 
 use crate::common::subscription::gocore_etcd_user_free;
 
@@ -37,7 +37,7 @@ impl UserData {
 impl Drop for UserData {
     fn drop(&mut self) {
         if let (Some(free), true) = (self.free, self.born.is_current()) {
-            free(self.data);
+            allow_signals(|| free(self.data));
         }
     }
 }

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::{Generation, Limit, failed};
+use gocore_etcd_core::bridge::{Generation, Limit, allow_signals, failed};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, pool, run};
@@ -15,7 +16,6 @@ use super::{CallbackContext, Job, pool, run};
 /// Jobs in order. `readable` can be read while there are any.
 pub(crate) struct Queue {
     state: Mutex<State>,
-    filled: Condvar,
     /// The file descriptor that the application polls.
     readable: UnixStream,
     signal: UnixStream,
@@ -26,6 +26,8 @@ struct State {
     jobs: VecDeque<Job>,
     /// Nobody will dispatch any more, so the library's threads run the jobs.
     abandoned: bool,
+    /// The threads that wait for a job.
+    waiters: Vec<Thread>,
 }
 
 impl Queue {
@@ -36,7 +38,7 @@ impl Queue {
         let (readable, signal) = UnixStream::pair().map_err(exhausted)?;
         readable.set_nonblocking(true).map_err(exhausted)?;
         signal.set_nonblocking(true).map_err(exhausted)?;
-        Ok(Self { state: Mutex::default(), filled: Condvar::new(), readable, signal })
+        Ok(Self { state: Mutex::default(), readable, signal })
     }
 
     pub(crate) fn fd(&self) -> i32 {
@@ -53,8 +55,9 @@ impl Queue {
         if state.jobs.len() == 1 {
             self.set_readable();
         }
+        let waiter = state.waiters.pop();
         drop(state);
-        self.filled.notify_one();
+        waiter.iter().for_each(Thread::unpark);
     }
 
     /// Waits for the first job, then runs up to `max` jobs; 0 means those that are queued by then. Returns how many
@@ -71,10 +74,7 @@ impl Queue {
             if left.is_zero() {
                 return 0;
             }
-            state = match deadline {
-                Some(_) => self.filled.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0,
-                None => self.filled.wait(state).unwrap_or_else(PoisonError::into_inner),
-            };
+            state = self.wait(state, left);
         }
         // With 0, jobs that are queued while these run are left for the next call. Otherwise a callback that starts
         // another one could keep this call running forever.
@@ -118,15 +118,26 @@ impl Queue {
             } else if ended() {
                 return;
             } else {
-                state = self.filled.wait(state).unwrap_or_else(PoisonError::into_inner);
+                state = self.wait(state, Duration::MAX);
             }
         }
     }
 
     /// Makes all waiting threads check their conditions again.
     pub(crate) fn wake(&self) {
-        drop(self.lock());
-        self.filled.notify_all();
+        self.lock().waiters.iter().for_each(Thread::unpark);
+    }
+
+    /// Waits until this thread is woken, or for less. A condition variable would hold the lock, which the runtime needs,
+    /// at moments when a signal handler can run.
+    fn wait<'a>(&'a self, mut state: MutexGuard<'a, State>, timeout: Duration) -> MutexGuard<'a, State> {
+        let current = thread::current();
+        state.waiters.push(current.clone());
+        drop(state);
+        allow_signals(|| thread::park_timeout(timeout));
+        let mut state = self.lock();
+        state.waiters.retain(|waiter| waiter.id() != current.id());
+        state
     }
 
     /// From now on, callbacks run on the library's threads, because nobody can dispatch any more.
@@ -135,7 +146,7 @@ impl Queue {
         state.abandoned = true;
         let left = std::mem::take(&mut state.jobs);
         drop(state);
-        self.filled.notify_all();
+        self.wake();
         left.into_iter().for_each(pool::push);
     }
 

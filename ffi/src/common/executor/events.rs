@@ -5,9 +5,11 @@
 
 use std::cell::Cell;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, Generation, Limit, failed, guarded, happens_after, happens_before};
+use gocore_etcd_core::bridge::{
+    CancelToken, Generation, Limit, allow_signals, failed, guarded, happens_after, happens_before,
+};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, CallbackExecutor};
@@ -34,7 +36,9 @@ pub(crate) enum After {
 pub(crate) struct Events {
     executor: CallbackExecutor,
     state: Mutex<State>,
-    changed: Condvar,
+    /// Whether `user_free` has returned, for threads that wait for it. A signal handler may interrupt them while they
+    /// hold this lock, so the runtime never takes it.
+    ended: (Mutex<bool>, Condvar),
     /// Cancelled when no further callback may begin, for whatever reason. Ends the task that waits for events.
     cancelled: CancelToken,
     born: Generation,
@@ -43,8 +47,6 @@ pub(crate) struct Events {
 struct State {
     /// None while it runs, and after the subscription has ended.
     handler: Option<Box<dyn Handler>>,
-    /// Whether a thread runs the handler or its `user_free`.
-    running: bool,
     /// Whether a job that runs the handler is queued.
     scheduled: bool,
     /// Whether [`Events::wake`] was called since the last callback began.
@@ -74,15 +76,14 @@ impl Events {
     pub(crate) fn new(executor: CallbackExecutor, handler: impl Handler + 'static) -> Arc<Self> {
         let state = State {
             handler: Some(Box::new(handler)),
-            running: false,
             scheduled: false,
             woken: false,
             cancelled: false,
             is_urgent: false,
             over: false,
         };
-        let (changed, cancelled, born) = (Condvar::new(), CancelToken::new(), Generation::current());
-        Arc::new(Self { executor, state: Mutex::new(state), changed, cancelled, born })
+        let (ended, cancelled, born) = (Default::default(), CancelToken::new(), Generation::current());
+        Arc::new(Self { executor, state: Mutex::new(state), ended, cancelled, born })
     }
 
     /// Cancelled when the subscription is cancelled or has ended.
@@ -120,32 +121,23 @@ impl Events {
             return Err(failed(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
         }
         self.cancel();
-        let deadline = match limit {
-            Limit::After(duration) => Instant::now().checked_add(duration),
-            Limit::Default | Limit::Never => None,
+        // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the application
+        // to dispatch. Otherwise that thread ends it.
+        self.end(self.lock());
+        let timeout = match limit {
+            Limit::After(duration) => duration,
+            Limit::Default | Limit::Never => Duration::MAX,
         };
-        let mut state = self.lock();
-        loop {
-            // No thread runs the handler, so the subscription can end here, without waiting for a thread or for the
-            // application to dispatch.
-            if !state.running && state.handler.is_some() {
-                state = self.end(state);
-            }
-            if state.over {
-                happens_after(&**self);
-                return Ok(());
-            }
-            state = match deadline {
-                None => self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
-                Some(at) => {
-                    let left = at.saturating_duration_since(Instant::now());
-                    if left.is_zero() {
-                        return Err(failed(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
-                    }
-                    self.changed.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0
-                }
-            };
+        let (ended, changed) = &self.ended;
+        let has_ended = allow_signals(|| {
+            let ended = ended.lock().unwrap_or_else(PoisonError::into_inner);
+            *changed.wait_timeout_while(ended, timeout, |ended| !*ended).unwrap_or_else(PoisonError::into_inner).0
+        });
+        if !has_ended {
+            return Err(failed(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
         }
+        happens_after(&**self);
+        Ok(())
     }
 
     fn schedule(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
@@ -165,12 +157,10 @@ impl Events {
     fn run(self: Arc<Self>) {
         let mut state = self.lock();
         if state.cancelled {
-            drop(self.end(state));
-            return;
+            return self.end(state);
         }
         // Another thread has ended the subscription.
         let Some(mut handler) = state.handler.take() else { return };
-        state.running = true;
         state.woken = false;
         drop(state);
         // A bug of the library around the callback ends the subscription. Otherwise a thread that waits for its end
@@ -190,12 +180,10 @@ impl Events {
         }
 
         let mut state = self.lock();
-        state.running = false;
         state.handler = Some(handler);
         if state.cancelled || after == After::Over {
             state.cancelled = true;
-            drop(self.end(state));
-            return;
+            return self.end(state);
         }
         state.scheduled = false;
         if after == After::More || state.woken {
@@ -206,10 +194,9 @@ impl Events {
         }
     }
 
-    /// Runs `user_free`, once.
-    fn end<'a>(&'a self, mut state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
-        let Some(handler) = state.handler.take() else { return state };
-        state.running = true;
+    /// Runs `user_free`, once. Does nothing while the handler runs.
+    fn end(&self, mut state: MutexGuard<'_, State>) {
+        let Some(handler) = state.handler.take() else { return };
         drop(state);
         self.cancelled.cancel();
         // Whichever thread this is, `user_free` may not wait for anything that ends only after it.
@@ -218,11 +205,9 @@ impl Events {
         drop(handler);
         happens_before(self);
         drop(freeing);
-        let mut state = self.lock();
-        state.running = false;
-        state.over = true;
-        self.changed.notify_all();
-        state
+        self.lock().over = true;
+        *self.ended.0.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        self.ended.1.notify_all();
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

@@ -8,7 +8,7 @@ use std::ptr;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, stream};
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, guarded, invalid};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, invalid};
 use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
@@ -17,6 +17,7 @@ use crate::common::args::{handle, limit, lossy_text};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::listen;
 use crate::common::callback::user_data::UserData;
+use crate::common::entry_point::shielded;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::manager::{
@@ -85,7 +86,7 @@ thread_local! {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
     let op = "config.on_change";
-    let reported = guarded(op, || {
+    let reported = shielded(op, || {
         let why = lossy_text(op, "why", why)?;
         let managed = CHANGING.with_borrow(|managed| managed.as_ref()?.get(op).ok()?.upgrade());
         Ok(managed.inspect(|managed| managed.report(managed.engine.handler_failed(&why))).is_some())

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use futures_util::{Stream, StreamExt, stream};
-use gocore_etcd_core::bridge::{Generation, Limit};
+use gocore_etcd_core::bridge::{BlockedSignals, Generation, Limit, allow_signals};
 use gocore_etcd_core::config::engine::{Candidate, Engine, Given};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 use tokio::sync::{broadcast, oneshot};
@@ -57,7 +57,7 @@ impl Validator {
         let Some(validate) = self.validate else { return Ok(()) };
         let user = self.user.as_ref().map_or(ptr::null_mut(), |(user, _)| user.data());
         let mut why = [0u8; MAX_WHY];
-        if validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_WHY) {
+        if allow_signals(|| validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_WHY)) {
             return Ok(());
         }
         // Ends the text, whatever the validator has written.
@@ -330,6 +330,7 @@ impl Managed {
         let managed = self.clone();
         let nobody = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
+            let _blocked = BlockedSignals::new();
             if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Limit::Never, candidate)) {
                 managed.report(error);
             }

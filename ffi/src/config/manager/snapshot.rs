@@ -15,8 +15,8 @@ use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 
-use crate::common::args::{Handle, getter, text};
-use crate::common::entry_point::{OK, enter};
+use crate::common::args::{Handle, getter, shared_getter, text};
+use crate::common::entry_point::{OK, enter_unshared};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, Plain};
 use crate::config::manager::gocore_etcd_config_manager;
@@ -38,7 +38,7 @@ pub struct gocore_etcd_config_snapshot(Document);
 pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
-    getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
+    shared_getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
         Ok(shared) => out::given(gocore_etcd_config_snapshot(shared.managed.engine.given().document())),
         Err(_) => ptr::null_mut(),
     })
@@ -56,7 +56,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_parse(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.snapshot";
-    enter(op, err, || {
+    enter_unshared(op, err, || {
         let out = Out::new(op, "snapshot", snapshot)?;
         out.give(gocore_etcd_config_snapshot(document(op, "json", json)?));
         Ok(OK)
@@ -82,7 +82,7 @@ fn get_plain<T: Default>(
     read: impl FnOnce(&Document, &str) -> Result<T>,
 ) -> gocore_etcd_status {
     let out = Plain::new(value);
-    enter(OP, err, || get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value))))
+    enter_unshared(OP, err, || get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value))))
 }
 
 fn malformed(path: &str, why: &str) -> Error {
@@ -193,7 +193,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_string(
     value: *mut *mut c_char,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    enter(OP, err, || {
+    enter_unshared(OP, err, || {
         let out = Out::new(OP, "value", value)?;
         get(snapshot, path, |document, path| {
             let string = CString::new(typed_at::<String>(document, path)?);

@@ -4,19 +4,14 @@
 
 use std::ffi::c_void;
 
-use futures_util::stream;
 use gocore_etcd_core::bridge::{begun_pause, checked_update};
-use gocore_etcd_core::{RegistrationChanges, Result};
 
 use crate::common::args::{handle, limit};
 use crate::common::callback::completion::begin;
-use crate::common::callback::stream::{listen, subscribe};
-use crate::common::callback::user_data::UserData;
-use crate::common::client_shared::ClientShared;
+use crate::common::callback::stream::listen;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held;
 use crate::common::held::state::{gocore_etcd_registration_state_callback, on_state};
-use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_registration, read_update};
 

@@ -260,10 +260,13 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
     gocore_etcd_lock_free(lock);
 }
 
-static void takes_a_while(struct watcher *watcher)
+/* Returns from the first change only after closing has begun. */
+static void waits_for_closing(struct watcher *watcher)
 {
-    if (watcher->record.called > 0)
-        usleep(200000);
+    if (watcher->record.called == 0)
+        return;
+    while (gocore_etcd_kv_put(watcher->client, "/cb/open", 8, "", 0, NULL, 0, NULL, NULL) != GOCORE_ETCD_STATUS_CLOSED)
+        usleep(1000);
 }
 
 /* Closing inside a callback waits for etcd, but not for this callback. */
@@ -272,12 +275,13 @@ static void closes(struct watcher *watcher)
     EXPECT(OK, gocore_etcd_client_close(watcher->client, 0, &err));
 }
 
-/* Closing the client ends its subscriptions and waits for the running callbacks. No callback begins afterwards. */
+/* Closing the client ends its subscriptions and waits for the running callbacks. No callback begins once it has
+ * started, although changes are waiting. */
 static void closed(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
-    int n, called;
-    watch(&one, client, "/cb/close", takes_a_while);
+    int n;
+    watch(&one, client, "/cb/close", waits_for_closing);
     watch(&two, client, "/cb/idle", NULL);
     until_called(&one.record, 1);
     until_called(&two.record, 1);
@@ -285,8 +289,7 @@ static void closed(char **argv, gocore_etcd_client *other)
         put(other, "/cb/close", "");
     until_inside(&one);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
-    called = one.record.called;
-    CHECK(one.record.freed == 1 && two.record.freed == 1 && called > 1 && called < 21);
+    CHECK(one.record.freed == 1 && two.record.freed == 1 && one.record.called == 2);
     gocore_etcd_subscription_free(one.subscription);
     gocore_etcd_subscription_free(two.subscription);
     gocore_etcd_client_free(client);

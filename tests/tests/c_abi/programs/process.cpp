@@ -86,16 +86,19 @@ static void every_callback_comes_with_an_edge(char **argv)
 
 static std::atomic<bool> is_in_handler{false}, may_return{false};
 
+static void blocking_handler(int)
+{
+    for (is_in_handler = true; !may_return;)
+        usleep(100);
+    is_in_handler = false;
+}
+
 static void requests_go_on_while_a_signal_handler_interrupts_a_wait(const etcd::Client &client)
 {
     const auto lock = client.lock("signals");
     // After these calls this thread does the library's I/O when it waits.
     for (int n = 0; n < 50; ++n)
         client.kv().get("/signals");
-    std::signal(SIGUSR1, [](int) {
-        for (is_in_handler = true; !may_return;)
-            usleep(1000);
-    });
     auto other = std::async(std::launch::async, [&, waiting = pthread_self()] {
         // Any moment must do. This one is likely to be inside the wait.
         usleep(100000);
@@ -110,6 +113,71 @@ static void requests_go_on_while_a_signal_handler_interrupts_a_wait(const etcd::
     });
     CHECK(lock.wait_lost());
     other.get();
+}
+
+// The handler interrupts a loop of short calls at many moments, and blocks until the library has changed what they read.
+// The loop calls the C functions, which allocate no memory outside of the library.
+static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(const etcd::Client &other, char **argv)
+{
+    auto config = config_of(argv);
+    config.dispatch = true;
+    const auto client = etcd::Client::connect(config);
+    gocore_etcd_kv_view *view = nullptr;
+    CHECK(gocore_etcd_kv_view_new(client.get(), "/short", 6, nullptr, &view, nullptr) == GOCORE_ETCD_STATUS_OK);
+    CHECK(gocore_etcd_kv_view_wait_synced(view, 0, 0, nullptr, nullptr) == GOCORE_ETCD_STATUS_OK);
+    const auto watch = client.kv().watch("/short", [](const auto &) {});
+    std::atomic<bool> is_over{false};
+    auto interrupting = std::async(std::launch::async, [&, looping = pthread_self()] {
+        for (int round = 1; round <= 100; ++round) {
+            may_return = false;
+            CHECK(pthread_kill(looping, SIGUSR1) == 0);
+            while (!is_in_handler)
+                usleep(100);
+            // If the runtime is stalled, so are these calls.
+            alarm(60);
+            const int64_t revision = other.kv().put("/short", "");
+            while (gocore_etcd_kv_view_revision(view) < revision)
+                usleep(100);
+            for (may_return = true; is_in_handler;)
+                usleep(100);
+        }
+        alarm(0);
+        is_over = true;
+    });
+    while (!is_over) {
+        gocore_etcd_kv_view_len(view);
+        gocore_etcd_client_is_connected(client.get());
+        gocore_etcd_client_dispatch(client.get(), 0, 0, nullptr, nullptr);
+    }
+    interrupting.get();
+    gocore_etcd_kv_view_free(view);
+}
+
+static bool blocks_sigterm()
+{
+    sigset_t mask;
+    pthread_sigmask(SIG_BLOCK, nullptr, &mask);
+    return sigismember(&mask, SIGTERM) == 1;
+}
+
+static void the_programs_functions_run_with_its_signal_mask(char **argv)
+{
+    auto config = config_of(argv);
+    config.dispatch = true;
+    const auto client = etcd::Client::connect(config);
+    int calls = 0;
+    const auto called = [&] { calls += blocks_sigterm() ? 100 : 1; };
+    client.kv().get_async("/mask", {}, [&](const auto &, const auto &) { called(); });
+    client.dispatch(1, std::chrono::seconds(60));
+    const auto watch = client.kv().watch("/mask", [&](const auto &) { called(); });
+    while (calls == 1)
+        client.dispatch(1, std::chrono::seconds(60));
+    const auto source = client.config_source("mask");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    settings.validate = [&](std::string_view) { return called(), std::string(); };
+    etcd::ConfigManager::create(settings).update([&](std::string_view) { return called(), std::string(); });
+    CHECK(calls == 4 && !blocks_sigterm());
 }
 
 static void a_forked_child_gets_errors_instead_of_empty_results(const etcd::Client &client)
@@ -131,7 +199,10 @@ static void a_forked_child_gets_errors_instead_of_empty_results(const etcd::Clie
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
+    std::signal(SIGUSR1, blocking_handler);
     requests_go_on_while_a_signal_handler_interrupts_a_wait(client);
+    the_library_goes_on_while_a_signal_handler_interrupts_short_calls(client, argv);
+    the_programs_functions_run_with_its_signal_mask(argv);
     a_forked_child_gets_errors_instead_of_empty_results(client);
     every_callback_comes_with_an_edge(argv);
     a_burst_is_worked_off_by_few_threads(client);

@@ -40,6 +40,20 @@ fn no_callback_begins_after_cancelling_has_returned() {
     assert!(matches!(received[..], [Ok(1)]), "{received:?}");
 }
 
+/// The source always has another event, as one that has buffered many.
+#[test]
+fn no_callback_begins_once_closing_has_started() {
+    let background = Background::new(Runtime::shared("test").expect("a runtime"), CallbackExecutor::Threads);
+    let (closing, (receives, events)) = (background.closing.clone(), mpsc::channel());
+    let call = move |_, event: Result<i32>| {
+        closing.cancel();
+        receives.send(event.ok()).expect("waited for");
+    };
+    let (source, user) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
+    subscribe("test", &background, source, user, call, drop).expect("a thread");
+    assert_eq!(events.iter().collect::<Vec<_>>(), [Some(1)]);
+}
+
 /// The handler is not dropped until the application dispatches, but the source is.
 #[test]
 fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
