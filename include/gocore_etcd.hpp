@@ -21,14 +21,14 @@
 // too: RESOURCE_EXHAUSTED. A program may consist of object files with and without exceptions. Their classes are
 // different types, so pass handles of the C interface between them.
 //
-// Time limits are durations or points in time (Timeout). If you compute a limit, pass it as a point in time: a
-// remaining duration could be 0, which is the default of a call and often no limit.
+// Timeouts are durations or points in time (Timeout). If you compute a timeout, pass it as a point in time: a remaining
+// duration could be 0, which is the default of a call and often no limit.
 //
 // Handlers are any callable objects that can be moved. They run on threads of the library, or in Client::dispatch. If a
-// handler throws, the exception is logged, and the subscription continues. It is written to stderr instead if nobody
-// subscribes to the log, and for the log's own handlers.
+// handler throws, the exception is logged, and the subscription continues. It is written to stderr instead if the log
+// has no subscriber, and for the log's own handlers.
 //
-// Threads, time limits, fork, exit: see the first page of gocore_etcd.h.
+// Threads, timeouts, fork, exit: see the first page of gocore_etcd.h.
 //
 // Each capability has a file of its own, which can also be included alone.
 #ifndef GOCORE_ETCD_HPP

@@ -25,7 +25,7 @@ static void on_leader(void *user_data, const gocore_etcd_leader *leader, const g
 {
     (void)user_data;
     if (problem != NULL)
-        printf("who leads cannot be said: %s\n", gocore_etcd_error_message(problem));
+        printf("cannot read the leader: %s\n", gocore_etcd_error_message(problem));
     else if (leader == NULL)
         puts("nobody leads");
     else
@@ -33,7 +33,7 @@ static void on_leader(void *user_data, const gocore_etcd_leader *leader, const g
                (long long)gocore_etcd_leader_token(leader));
 }
 
-/* The work. etcd refuses its write if somebody else leads by the time the write arrives. */
+/* The work. etcd refuses its write if another client leads by the time the write arrives. */
 static int work(gocore_etcd_client *client, gocore_etcd_leadership *leadership)
 {
     const char *parts[] = {"reports", "last"};

@@ -19,7 +19,7 @@ static int failed(gocore_etcd_error *err)
     return EXIT_FAILURE;
 }
 
-/* The work. etcd refuses its write if somebody else owns the lock by the time the write arrives. */
+/* The work. etcd refuses its write if another client owns the lock by the time the write arrives. */
 static int work(gocore_etcd_client *client, gocore_etcd_lock *lock)
 {
     const char *parts[] = {"reports", "last"};

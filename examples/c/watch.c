@@ -45,7 +45,7 @@ static void on_update(void *user_data, const gocore_etcd_kv_update *update)
         printf("%zu flags:\n", len);
         break;
     case GOCORE_ETCD_UPDATE_CONNECTED:
-        puts(gocore_etcd_kv_update_connected(update) ? "up to date" : "etcd is away: changes will come later");
+        puts(gocore_etcd_kv_update_connected(update) ? "up to date" : "etcd is unavailable: changes will come later");
         break;
     case GOCORE_ETCD_UPDATE_PROBLEM:
         /* The watch continues. */

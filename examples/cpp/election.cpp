@@ -25,11 +25,11 @@ public:
             std::unique_lock<std::mutex> held(mutex_);
             const auto to_stop = [&] { return stopped_ >= leadership.token(); };
             if (changed_.wait_for(held, std::chrono::seconds(1), to_stop)) {
-                std::puts("told to stop");
+                std::puts("asked to stop");
                 return etcd::Run::again;
             }
         }
-        // etcd refuses this write if somebody else leads by the time it arrives. Then this throws, and the run
+        // etcd refuses this write if another client leads by the time it arrives. Then this throws, and the run
         // campaigns again.
         const auto revision = leadership.put(key_, "all is well");
         std::printf("the report was written at revision %lld\n", static_cast<long long>(revision));
@@ -56,7 +56,7 @@ static void run(etcd::Client &client)
 {
     const auto observing = client.observe("reporter", [](const std::optional<etcd::Leader> &leader, const etcd::Error &problem) {
         if (problem)
-            std::printf("who leads cannot be said: %s\n", problem.what());
+            std::printf("cannot read the leader: %s\n", problem.what());
         else if (!leader)
             std::puts("nobody leads");
         else
@@ -82,7 +82,7 @@ int main(int argc, char **argv)
             config.endpoints = {"127.0.0.1:2379"};
         auto client = etcd::Client::connect(config);
         run(client);
-        // The run has ended, so the leadership was given back.
+        // The run has ended, so the leadership was released.
         client.close();
         std::puts("resigned");
         return 0;

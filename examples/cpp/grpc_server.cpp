@@ -3,8 +3,8 @@
 //   c++ -std=c++17 grpc_server.cpp $(pkg-config --cflags --libs grpc++) -lgocore_etcd -o grpc_server
 //   ./grpc_server [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
-// Run it several times. At SIGTERM it finishes what it has begun, and ends. A real service has classes that were generated
-// from its .proto file; this one answers any call with the bytes that it got.
+// Run it several times. At SIGTERM it finishes what it has begun, and ends. A real service has classes that were
+// generated from its .proto file; this one answers any call with the bytes that it got.
 
 #include <gocore_etcd.hpp>
 

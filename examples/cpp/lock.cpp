@@ -13,7 +13,7 @@
 using namespace std::chrono_literals;
 namespace etcd = gocore::etcd;
 
-/// The work. etcd refuses its write if somebody else owns the lock by the time the write arrives.
+/// The work. etcd refuses its write if another client owns the lock by the time the write arrives.
 static void work(etcd::Client &client, etcd::Lock &lock)
 {
     // One second of work. If the lock is lost meanwhile, stop: the next owner may begin at any moment. The limit is a

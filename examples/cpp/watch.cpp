@@ -21,7 +21,7 @@ static void show(const etcd::WatchUpdate &update)
         std::cout << update.size() << " flags:\n";
         break;
     case etcd::UpdateKind::connected:
-        std::cout << (update.connected() ? "up to date\n" : "etcd is away: changes will come later\n");
+        std::cout << (update.connected() ? "up to date\n" : "etcd is unavailable: changes will come later\n");
         break;
     case etcd::UpdateKind::problem:
         // The watch continues.

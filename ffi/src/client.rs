@@ -15,7 +15,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, Runtime};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, handle, limit, shared_getter, text};
+use crate::common::args::{Handle, array, getter, handle, limit, shared_getter, string};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -24,8 +24,8 @@ use crate::common::executor::CallbackExecutor;
 use crate::common::executor::dispatch::Queue;
 use crate::common::out::{self, Out};
 
-/// How long closing waits for callbacks if the caller sets no limit.
-pub(crate) const CALLBACK_LIMIT: Duration = Duration::from_secs(10);
+/// How long closing waits for callbacks if the caller sets no timeout.
+pub(crate) const CALLBACK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A client of an etcd cluster.
 ///
@@ -54,7 +54,7 @@ impl Drop for gocore_etcd_client {
     }
 }
 
-/// Connects to etcd and proves within the configuration's dial timeout, which is the limit of this call, that the
+/// Connects to etcd and proves within the configuration's dial timeout, which is the timeout of this call, that the
 /// connection works.
 ///
 /// `*client` is the client, or NULL on failure. With `lazy` in the configuration this returns at once, and connecting
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_client_connect(
 
 /// The prefix of all keys of this client.
 ///
-/// Ownership: text that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_prefix(client: *const gocore_etcd_client) -> *const c_char {
     getter(client, std::ptr::null(), |client| client.prefix.as_ptr())
@@ -109,7 +109,7 @@ pub extern "C" fn gocore_etcd_client_key(
     let op = "client.key";
     enter(op, err, || {
         let out = Out::new(op, "key", key)?;
-        out.give_text(key_of(op, client, parts, parts_len, "")?);
+        out.give_string(key_of(op, client, parts, parts_len, "")?);
         Ok(OK)
     })
 }
@@ -130,7 +130,7 @@ pub extern "C" fn gocore_etcd_client_below(
     let op = "client.below";
     enter(op, err, || {
         let out = Out::new(op, "prefix", prefix)?;
-        out.give_text(key_of(op, client, parts, parts_len, "/")?);
+        out.give_string(key_of(op, client, parts, parts_len, "/")?);
         Ok(OK)
     })
 }
@@ -148,8 +148,8 @@ pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_cli
 
 /// The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
 /// `state`, `in_use` and `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`,
-/// `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are seconds
-/// since 1970. Sends no request.
+/// `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are
+/// seconds since 1970. Sends no request.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
 /// INVALID_ARGUMENT. Since 0.2.
@@ -163,7 +163,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
     enter(op, err, || {
         let out = Out::new(op, "json", json)?;
         // JSON escapes NUL.
-        out.give_text(CString::new(handle(op, "client", client)?.client.status().to_json()).unwrap_or_default());
+        out.give_string(CString::new(handle(op, "client", client)?.client.status().to_json()).unwrap_or_default());
         Ok(OK)
     })
 }
@@ -183,7 +183,7 @@ pub extern "C" fn gocore_etcd_client_metrics(
     enter(op, err, || {
         let out = Out::new(op, "text", text)?;
         // Keys, which the labels contain, are escaped.
-        out.give_text(CString::new(handle(op, "client", client)?.client.metrics()).unwrap_or_default());
+        out.give_string(CString::new(handle(op, "client", client)?.client.metrics()).unwrap_or_default());
         Ok(OK)
     })
 }
@@ -202,7 +202,7 @@ pub extern "C" fn gocore_etcd_client_set_password(
 ) -> gocore_etcd_status {
     let op = "client.set_password";
     enter(op, err, || {
-        handle(op, "client", client)?.client.set_password(text(op, "password", password)?)?;
+        handle(op, "client", client)?.client.set_password(string(op, "password", password)?)?;
         Ok(OK)
     })
 }
@@ -217,8 +217,8 @@ fn key_of(
 ) -> Result<CString> {
     let client = handle(op, "client", client)?;
     let parts = array(op, "parts", parts, parts_len)?;
-    let parts: Result<Vec<&str>> = parts.iter().map(|part| text(op, "parts", *part)).collect();
-    // Cannot fail: C texts contain no NUL.
+    let parts: Result<Vec<&str>> = parts.iter().map(|part| string(op, "parts", *part)).collect();
+    // Cannot fail: C strings contain no NUL.
     Ok(CString::new(client.client.key(parts?) + end).unwrap_or_default())
 }
 
@@ -244,7 +244,7 @@ pub extern "C" fn gocore_etcd_client_close(
     let op = "client.close";
     enter(op, err, || {
         let client = handle(op, "client", client)?;
-        let until = client.closes_by(limit(op, timeout_ms)?, CALLBACK_LIMIT);
+        let until = client.set_close_deadline(limit(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.close(op, until).map(|()| OK)
     })
 }
@@ -258,10 +258,10 @@ pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
     out::free_shared(client);
 }
 
-/// Frees a text that a function of this library returned to the caller. NULL is allowed.
+/// Frees a string that a function of this library returned to the caller. NULL is allowed.
 ///
 /// Ownership: takes `text`. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_string_free(text: *mut c_char) {
-    out::free_text(text);
+    out::free_string(text);
 }

@@ -22,8 +22,8 @@ use crate::common::out::{Out, Plain};
 use crate::common::request::{Request, ready};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
-/// Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status than
-/// GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
+/// Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status
+/// than GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
 pub type gocore_etcd_cluster_members_callback = Option<
     extern "C" fn(
         user_data: *mut c_void,
@@ -33,8 +33,8 @@ pub type gocore_etcd_cluster_members_callback = Option<
     ),
 >;
 
-/// Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK, `revision`
-/// is 0, and the callback owns `err` and must free it.
+/// Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK,
+/// `revision` is 0, and the callback owns `err` and must free it.
 pub type gocore_etcd_cluster_revision_callback = Option<
     extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, revision: i64, err: *mut gocore_etcd_error),
 >;
@@ -101,8 +101,8 @@ pub extern "C" fn gocore_etcd_cluster_members(
 /// The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members_async(
@@ -123,8 +123,8 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
 /// Lists the members, sorted by name, each with its status. Works without a quorum.
 ///
 /// The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
-/// and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error then
-/// says why.
+/// and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error
+/// then says why.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
 /// addresses; no proposal.
@@ -152,10 +152,11 @@ pub extern "C" fn gocore_etcd_cluster_status(
 /// As gocore_etcd_cluster_status, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
+/// The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for
+/// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status_async(
@@ -206,8 +207,8 @@ pub extern "C" fn gocore_etcd_cluster_revision(
 /// The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision_async(
@@ -225,13 +226,13 @@ pub extern "C" fn gocore_etcd_cluster_revision_async(
     })
 }
 
-/// Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if that
-/// history was removed already.
+/// Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if
+/// that history was removed already.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or was
-/// not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or
+/// was not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
 /// unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact(
@@ -255,8 +256,8 @@ pub extern "C" fn gocore_etcd_cluster_compact(
 /// The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact_async(

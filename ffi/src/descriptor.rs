@@ -12,10 +12,10 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{Descriptor, Result};
 
-use crate::common::args::{Input, array, getter, input, text};
+use crate::common::args::{Input, array, getter, input, string};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain, Text};
+use crate::common::out::{self, BorrowedString, Out, Plain};
 
 /// One entry of an instance's metadata.
 #[derive(Clone, Copy)]
@@ -23,7 +23,7 @@ use crate::common::out::{self, Out, Plain, Text};
 pub struct gocore_etcd_metadata {
     /// The name of the entry. Each name may occur only once.
     pub key: *const c_char,
-    /// Any text.
+    /// Any string.
     pub value: *const c_char,
 }
 
@@ -53,9 +53,9 @@ unsafe impl Input for gocore_etcd_descriptor {
 pub(crate) fn read(op: &'static str, descriptor: *const gocore_etcd_descriptor) -> Result<Descriptor> {
     let given = input(op, "descriptor", descriptor)?.ok_or_else(|| invalid(op, "descriptor", "must not be NULL"))?;
     Ok(Descriptor {
-        name: text(op, "descriptor.name", given.name)?.to_owned(),
-        id: text(op, "descriptor.id", given.id)?.to_owned(),
-        address: text(op, "descriptor.address", given.address)?.to_owned(),
+        name: string(op, "descriptor.name", given.name)?.to_owned(),
+        id: string(op, "descriptor.id", given.id)?.to_owned(),
+        address: string(op, "descriptor.address", given.address)?.to_owned(),
         metadata: metadata(op, "descriptor.metadata", given.metadata, given.metadata_len)?,
     })
 }
@@ -68,8 +68,8 @@ pub(crate) fn metadata(
 ) -> Result<BTreeMap<String, String>> {
     let mut read = BTreeMap::new();
     for one in array(op, argument, first, len)? {
-        let key = text(op, &format!("{argument}.key"), one.key)?;
-        let value = text(op, &format!("{argument}.value"), one.value)?;
+        let key = string(op, &format!("{argument}.key"), one.key)?;
+        let value = string(op, &format!("{argument}.value"), one.value)?;
         if read.insert(key.to_owned(), value.to_owned()).is_some() {
             return Err(invalid(op, argument, format!("{key:?} appears twice")));
         }
@@ -86,11 +86,11 @@ pub struct gocore_etcd_instance(Arc<Found>);
 
 /// The content, shared by all clones.
 struct Found {
-    name: Text,
-    id: Text,
-    address: Text,
+    name: BorrowedString,
+    id: BorrowedString,
+    address: BorrowedString,
     /// Sorted by key.
-    metadata: Vec<(Text, Text)>,
+    metadata: Vec<(BorrowedString, BorrowedString)>,
 }
 
 impl From<Descriptor> for gocore_etcd_instance {
@@ -103,13 +103,13 @@ impl From<Descriptor> for gocore_etcd_instance {
 impl gocore_etcd_instance {
     /// What identifies the instance.
     pub(crate) fn without_metadata(&self) -> Descriptor {
-        let text = |text: &Text| String::from_utf8_lossy(text.as_bytes()).into_owned();
+        let text = |text: &BorrowedString| String::from_utf8_lossy(text.as_bytes()).into_owned();
         Descriptor::new(text(&self.0.name), text(&self.0.id), text(&self.0.address))
     }
 }
 
 /// Creates an instance from a description, for example to report the result of a call if the program has kept only the
-/// texts of an instance. `*instance` is the instance.
+/// strings of an instance. `*instance` is the instance.
 ///
 /// Ownership: the caller frees `*instance` and `*err`; `descriptor` is only read during the call. Threads: any; never
 /// waits. Errors: INVALID_ARGUMENT. Since 0.2.
@@ -127,11 +127,11 @@ pub extern "C" fn gocore_etcd_instance_new(
     })
 }
 
-/// Returns one of the texts and writes its length to `len`.
+/// Returns one of the strings and writes its length to `len`.
 fn borrowed(
     instance: *const gocore_etcd_instance,
     len: *mut usize,
-    of: impl FnOnce(&Found) -> Option<&Text>,
+    of: impl FnOnce(&Found) -> Option<&BorrowedString>,
 ) -> *const c_char {
     let len = Plain::new(len);
     getter(instance, ptr::null(), |instance| of(&instance.0).map_or(ptr::null(), |text| text.borrowed(&len)))
@@ -139,8 +139,8 @@ fn borrowed(
 
 /// The name of the service. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: UTF-8 text that lives as long as `instance`. It ends with NUL, and contains further NULs only if another
-/// program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: a UTF-8 string that lives as long as `instance`. It ends with NUL, and contains further NULs only if
+/// another program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_name(instance: *const gocore_etcd_instance, len: *mut usize) -> *const c_char {
     borrowed(instance, len, |found| Some(&found.name))
@@ -175,8 +175,8 @@ pub extern "C" fn gocore_etcd_instance_metadata(
     len: *mut usize,
 ) -> *const c_char {
     borrowed(instance, len, |found| {
-        // A `key` that is not valid text matches no entry.
-        let key = text("instance.metadata", "key", key).ok()?;
+        // A `key` that is not UTF-8 matches no entry.
+        let key = string("instance.metadata", "key", key).ok()?;
         let at = found.metadata.binary_search_by(|(name, _)| name.as_bytes().cmp(key.as_bytes())).ok()?;
         Some(&found.metadata[at].1)
     })
@@ -221,7 +221,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_value(
 /// Ownership: the caller frees the result with gocore_etcd_instance_free. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_clone(instance: *const gocore_etcd_instance) -> *mut gocore_etcd_instance {
-    getter(instance, ptr::null_mut(), |instance| out::given(gocore_etcd_instance(instance.0.clone())))
+    getter(instance, ptr::null_mut(), |instance| out::into_raw(gocore_etcd_instance(instance.0.clone())))
 }
 
 /// Frees an instance. Instances that are borrowed from a listing, an event or a callback must not be freed. NULL is

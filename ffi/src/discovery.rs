@@ -20,7 +20,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit, text};
+use crate::common::args::{handle, limit, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::entry_point::{OK, enter};
@@ -54,7 +54,7 @@ pub extern "C" fn gocore_etcd_discovery_discover(
     enter(op, err, || {
         let out = Out::new(op, "instances", instances)?;
         let client = handle(op, "client", client)?;
-        let name = text(op, "name", name)?.to_owned();
+        let name = string(op, "name", name)?.to_owned();
         let limit = limit(op, timeout_ms)?;
         let asking = client.client.clone();
         out.give(client.wait(op, limit, async move { asking.discover(&name).await })?.into());
@@ -78,10 +78,10 @@ pub type gocore_etcd_instances_callback = Option<
 ///
 /// The other parameters are those of gocore_etcd_discovery_discover.
 ///
-/// Ownership: the callback owns its instances and error; `user_data` is given back by `user_free` after the callback,
-/// or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
-/// CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
-/// callback never runs. Since 0.2.
+/// Ownership: the callback owns its instances and error; `user_data` is freed by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_discover_async(
     client: *mut gocore_etcd_client,
@@ -94,7 +94,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
 ) -> gocore_etcd_status {
     begin("discovery.discover_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let name = text(op, "name", name)?;
+        let name = string(op, "name", name)?;
         let limits = (limit(op, timeout_ms)?, CancelToken::new());
         let work = checked_discover(&client.client, name)?;
         let key = client.client.key(["services", name]);
@@ -112,9 +112,9 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
 /// Returns the names of all services that have an entry. `*services` is the listing. It includes services whose only
 /// entry cannot be read; gocore_etcd_discovery_discover reports what is wrong with it.
 ///
-/// This reads the entries of all services, so it is meant for people and tools, not for frequent calls. `timeout_ms`: 0
-/// is the client's request timeout, which is also the maximum for each request. Cost: one request for every 1,000
-/// entries, no proposal.
+/// This reads the entries of all services, so it is meant for operators and tools, not for frequent calls.
+/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
+/// every 1,000 entries, no proposal.
 ///
 /// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of
 /// gocore_etcd_discovery_discover. Since 0.2.
@@ -152,7 +152,7 @@ pub type gocore_etcd_services_callback = Option<
 ///
 /// The other parameters are those of gocore_etcd_discovery_services.
 ///
-/// Ownership: the callback owns its services and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its services and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_discovery_discover_async. Since 0.2.
 #[unsafe(no_mangle)]
@@ -190,7 +190,7 @@ pub type gocore_etcd_service_callback =
 ///
 /// Applying the events in order always gives the correct list of instances. A lost connection or a restart of etcd
 /// loses no event. Some changes can no longer be read: after a compaction while etcd was unavailable, after a restore
-/// of the cluster, whose revisions start anew, or when a slow callback has more unread changes than are kept, see
+/// of the cluster, whose revisions start over, or when a slow callback has more unread changes than are kept, see
 /// gocore_etcd_kv_watch. Then the events are the differences between the last known and the current instances. Writing
 /// an instance again without a change gives no event.
 ///
@@ -200,7 +200,7 @@ pub type gocore_etcd_service_callback =
 /// Cost: one request for every 1,000 entries, and one message for each change. The first watch of a client opens a
 /// stream, which the others share.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
 /// After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
@@ -215,7 +215,7 @@ pub extern "C" fn gocore_etcd_discovery_watch(
 ) -> gocore_etcd_status {
     listen("discovery.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
-        let name = text(op, "name", name)?;
+        let name = string(op, "name", name)?;
         let events = stream::unfold(client.client.watch_service(name)?, |mut watch| async {
             Some((watch.next().await.map(gocore_etcd_service_event::from), watch))
         });

@@ -10,7 +10,7 @@
 //! for a shorter key ("jobs") while leading a longer one ("jobs/1"): a Go program may wait on "jobs" for every key
 //! below it.
 //!
-//! A candidate campaigns with an identity, which is any text by which others find it. There are three ways to lead:
+//! A candidate campaigns with an identity, which is any string by which others find it. There are three ways to lead:
 //! gocore_etcd_election_campaign waits until it leads, gocore_etcd_election_candidacy campaigns in the background, and
 //! gocore_etcd_election_run also starts and stops the leader's work.
 //!
@@ -30,7 +30,7 @@ use gocore_etcd_core::bridge::{Limit, checked_campaign, or_key};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, handle, input, limit, milliseconds, text};
+use crate::common::args::{Input, handle, input, limit, milliseconds, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -49,7 +49,7 @@ pub struct gocore_etcd_election_options {
     /// How long after this process dies or loses its network the next candidate can lead. 0 is the default of 15 s;
     /// anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
-    /// 1: try only once. If somebody else leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
+    /// 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
     /// for the leadership. Candidacies and runs ignore this field.
     pub once: i32,
     /// Must be zero.
@@ -77,7 +77,7 @@ impl Candidate {
         identity: *const c_char,
         options: *const gocore_etcd_election_options,
     ) -> Result<Self> {
-        let (key, identity) = (text(op, "key", key)?.to_owned(), text(op, "identity", identity)?.to_owned());
+        let (key, identity) = (string(op, "key", key)?.to_owned(), string(op, "identity", identity)?.to_owned());
         let (ttl_ms, once) = match input(op, "options", options)? {
             Some(options) => (options.ttl_ms, read_once(op, options.once, options.reserved)?),
             None => (0, false),
@@ -104,9 +104,9 @@ impl Candidate {
 /// leadership, or NULL on failure.
 ///
 /// `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
-/// elections. `identity` is what observers see of this candidate once it leads: any text that is not blank, at most 1
+/// elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
 /// MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
-/// request still has the client's request timeout. `cancel` may be NULL. After a time limit or cancellation, the call
+/// request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
 /// leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
@@ -135,11 +135,11 @@ pub extern "C" fn gocore_etcd_election_campaign(
     })
 }
 
-/// Takes the leadership of `key` if nobody leads or campaigns for it. Never delays a candidate.
+/// Takes the leadership of `key` if it has no leader and no candidate. Never delays a candidate.
 ///
-/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if somebody does. This is not an error: `*err` and `*leadership` stay NULL.
-/// `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request
-/// timeout for each request.
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client does. This is not an error: `*err` and `*leadership` stay
+/// NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's
+/// request timeout for each request.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
 /// other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
     })
 }
 
-/// Returns the current leader of `key`. `*leader` is the leader, or NULL if nobody leads, which is
+/// Returns the current leader of `key`. `*leader` is the leader, or NULL if there is no leader, which is
 /// GOCORE_ETCD_STATUS_OK too. The caller need not be a candidate.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
@@ -187,7 +187,7 @@ pub extern "C" fn gocore_etcd_election_leader(
     enter(op, err, || {
         let out = Out::new(op, "leader", leader)?;
         let client = handle(op, "client", client)?;
-        let key = text(op, "key", key)?.to_owned();
+        let key = string(op, "key", key)?.to_owned();
         let limit: Limit = limit(op, timeout_ms)?;
         let (caller, name) = (client.client.clone(), key.clone());
         let found = client.wait(op, limit, async move { caller.leader(&name).await });

@@ -100,7 +100,7 @@ impl Put {
     ) -> Result<gocore_etcd_status> {
         let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.limit.for_request() });
         let write = async move { writer.held.put(self.key, self.value, options).await };
-        // No limit here: the core ends the request itself and then knows whether it may have been applied.
+        // No limit here: the core enforces the timeout itself and then knows whether it may have been applied.
         revision.put(shared.client.wait(op, Limit::Never, write)?);
         Ok(OK)
     }

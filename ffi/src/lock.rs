@@ -2,14 +2,14 @@
 //!
 //! Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
 //!
-//! With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is
-//! then the writer. All are in one queue, and nobody passes a writer.
+//! With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is then
+//! the writer. All are in one queue, and no contender passes a writer.
 //!
 //! A lock is reported as lost before the server can give it to the next contender. This holds while clocks run at the
 //! same rate within the margin (2 % of the TTL, at least 50 ms, at most 500 ms) and the server keeps its leases: no
 //! revoke, delete or restore by hand, and etcd 3.4.38, 3.5.23, 3.6.5 or newer. Beyond these conditions the fencing
 //! token protects: guarded writes to etcd always, other systems if they check it. Tokens increase from owner to owner
-//! until the cluster is restored from a backup; then they start anew.
+//! until the cluster is restored from a backup; then they start over.
 //!
 //! Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
 //! ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
@@ -25,7 +25,7 @@ use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, text};
+use crate::common::args::{Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -46,13 +46,13 @@ pub struct gocore_etcd_lock_options {
     /// How long after this process dies or loses its network the next contender can acquire the lock. 0 is the default
     /// of 30 s; anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
-    /// 1: try only once. If somebody else holds the lock or waits for it, the call fails with DEADLINE_EXCEEDED at
+    /// 1: try only once. If another client holds the lock or waits for it, the call fails with DEADLINE_EXCEEDED at
     /// once. 0: wait for the lock.
     pub once: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more holders
-    /// than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3.
+    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+    /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3.
     pub limit: i64,
     /// 1: hold the lock as a reader, together with other readers. Since 0.3.
     pub shared: i32,
@@ -75,7 +75,7 @@ pub(crate) struct LockRequest {
 
 impl LockRequest {
     pub(crate) fn read(op: &'static str, key: *const c_char, options: *const gocore_etcd_lock_options) -> Result<Self> {
-        let key = text(op, "key", key)?.to_owned();
+        let key = string(op, "key", key)?.to_owned();
         let Some(options) = input(op, "options", options)? else {
             return Ok(Self { key, ttl: Duration::ZERO, once: false, sharing: LockOptions::new() });
         };
@@ -108,8 +108,7 @@ impl LockRequest {
 ///
 /// `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
 /// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
-/// request timeout. `cancel` may be NULL. After a time limit or cancellation, the call leaves the queue in the
-/// background.
+/// request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
 /// machines do. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and
@@ -169,7 +168,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
 /// The full key of the lock in etcd, without the part that identifies the contender, for reading and watching keys. The
 /// functions for locks take the key below the prefix.
 ///
-/// Ownership: text that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const c_char {
     getter(lock, std::ptr::null(), |lock| lock.0.key.as_ptr())

@@ -1,9 +1,9 @@
 //! Registration
 //!
-//! Keeps an instance of a service in etcd while its process lives. If the instance disappears without the owner's doing
-//! (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest descriptor, as
-//! soon as etcd answers, until the owner deregisters it. When another process registers the same id, the newer
-//! registration wins; the older one reports a conflict and stops.
+//! Keeps an instance of a service in etcd while its process lives. If the instance disappears for another reason than
+//! deregistration (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest
+//! descriptor, as soon as etcd answers, until the owner deregisters it. When another process registers the same id, the
+//! newer registration wins; the older one reports a conflict and stops.
 //!
 //! Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
 
@@ -36,8 +36,8 @@ const MAX_WHY: usize = 512;
 /// How long a registration that has failed waits for its running check.
 const CHECK_END_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends with
-/// NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
+/// A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends
+/// with NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
 pub type gocore_etcd_health_check =
     Option<extern "C" fn(user_data: *mut c_void, why: *mut c_char, why_len: usize) -> bool>;
 
@@ -54,22 +54,22 @@ pub struct gocore_etcd_register_options {
     pub exclusive: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, and the state is
-    /// RECOVERING until then. `timeout_ms` of the call is ignored. 0: wait.
+    /// 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, and the state
+    /// is RECOVERING until then. `timeout_ms` of the call is ignored. 0: wait.
     pub background: i32,
     /// Must be zero.
     pub reserved_2: i32,
     /// The instance is listed only while this check passes. The first check runs before the instance is listed. Each
     /// change is logged with its reason. NULL: no check. Since 0.3, as all fields below.
     ///
-    /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check has
-    /// passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the background, or
-    /// with gocore_etcd_registry_register_async.
+    /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check
+    /// has passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the
+    /// background, or with gocore_etcd_registry_register_async.
     pub check: gocore_etcd_health_check,
     /// Passed to `check`.
     pub check_user_data: *mut c_void,
-    /// Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned. May be
-    /// NULL.
+    /// Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned.
+    /// May be NULL.
     pub check_user_free: gocore_etcd_user_free,
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
     pub check_interval_ms: i64,
@@ -114,7 +114,7 @@ impl Options {
         timeout_ms: i64,
     ) -> Result<Prepared<impl Future<Output = Result<Registration>> + Send + 'static + use<>>> {
         let descriptor: Descriptor = descriptor::read(op, descriptor)?;
-        // The core ends the call itself at the time limit, and then removes what it may have written.
+        // The core enforces the timeout itself, and then removes what it may have written.
         let mut options = RegisterOptions { exclusive: false, timeout: limit(op, timeout_ms)?.for_request() };
         let (mut ttl, mut background, mut check, mut callback) = (Duration::ZERO, false, None, None);
         if let Some(given) = self.given {
@@ -216,14 +216,14 @@ pub type gocore_etcd_registration_callback = Option<
 /// As gocore_etcd_registry_register, without waiting: `callback` runs exactly once with the result, possibly before
 /// this returns.
 ///
-/// The other parameters are those of gocore_etcd_registry_register. At the time limit the callback receives
+/// The other parameters are those of gocore_etcd_registry_register. At the timeout the callback receives
 /// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the call is
 /// in flight.
 ///
-/// Ownership: the callback owns its registration and error; `user_data` is given back by `user_free` after the
-/// callback, or before this returns an error; `descriptor` is only read during the call; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if
-/// the system provides no thread. After an error the callback never runs. Since 0.2.
+/// Ownership: the callback owns its registration and error; `user_data` is freed by `user_free` after the callback, or
+/// before this returns an error; `descriptor` is only read during the call; the caller frees `*err`. Threads: any;
+/// never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registry_register_async(
     client: *mut gocore_etcd_client,

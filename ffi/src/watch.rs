@@ -48,7 +48,7 @@ pub type gocore_etcd_kv_watch_callback =
 /// Cost: a snapshot is at most one request for every 1,000 keys. The first watch of a client opens a stream, which the
 /// others share. Changes cost no request.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
 /// After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]

@@ -60,7 +60,7 @@ public:
     {
         return detail::taken_as<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
     }
-    /// Ends the candidacy: gives the leadership back, or leaves the queue. False on an error.
+    /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::Slot(error)) ==

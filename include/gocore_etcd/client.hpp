@@ -21,7 +21,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// How long ~Client may take if neither Config::close_timeout nor a limit of `close` is set.
+/// How long ~Client may take if neither Config::close_timeout nor a timeout of `close` is set.
 inline constexpr Milliseconds close_limit{5000};
 
 namespace detail {
@@ -35,10 +35,10 @@ inline void end(gocore_etcd_client *client) noexcept
 
 } // namespace detail
 
-/// A client of an etcd cluster. The destructor closes it, within one time limit: what is left of that of the last
-/// `close`, else Config::close_timeout, else `close_limit`. With Config::dispatch the destructor also runs all
-/// remaining handlers, and none runs afterwards; inside a handler it leaves them to threads of the library. Each base
-/// class has the functions of one capability and is described in the file of that capability.
+/// A client of an etcd cluster. The destructor closes it, within one timeout: what is left of that of the last `close`,
+/// else Config::close_timeout, else `close_limit`. With Config::dispatch the destructor also runs all remaining
+/// handlers, and none runs afterwards; inside a handler it leaves them to threads of the library. Each base class has
+/// the functions of one capability and is described in the file of that capability.
 class [[nodiscard]] Client : public WithKv<Client>,
                              public WithLeases<Client>,
                              public WithCluster<Client>,
@@ -62,8 +62,8 @@ public:
     }
     /// Connects to etcd, and keeps the last known instances of services and the last known configurations in the
     /// directory `cache_dir`. If etcd does not answer a client with Config::lazy within half a second, service views,
-    /// configuration sources and managers begin with them. The directory is created with mode 0700; several programs may
-    /// use it. Empty on an error.
+    /// configuration sources and managers begin with them. The directory is created with mode 0700; several programs
+    /// may use it. Empty on an error.
     static std::optional<Client> connect(const Config &config, const std::string &cache_dir, Error &error) noexcept
     {
         return detail::contained(error, [&] { return connect_with(config, {cache_dir, {}, {}}, error); });
@@ -101,9 +101,9 @@ public:
     /// Whether the client is connected to etcd. Sends no request.
     bool is_connected() const noexcept { return gocore_etcd_client_is_connected(handle_.get()); }
     /// The state of the client as JSON, as gocore_etcd_client_status_json describes it. Empty on an error.
-    std::string status_json(Error &error) const noexcept { return told(gocore_etcd_client_status_json, error); }
+    std::string status_json(Error &error) const noexcept { return string_from(gocore_etcd_client_status_json, error); }
     /// The metrics of the client in the text format of Prometheus. Empty on an error.
-    std::string metrics(Error &error) const noexcept { return told(gocore_etcd_client_metrics, error); }
+    std::string metrics(Error &error) const noexcept { return string_from(gocore_etcd_client_metrics, error); }
     /// Replaces the user's password, as gocore_etcd_client_set_password describes it. False on an error.
     bool set_password(const std::string &password, Error &error) const noexcept
     {
@@ -192,17 +192,17 @@ public:
 #endif
 
 private:
-    /// Returns the text of the C function `tell`.
-    template <typename Tell> std::string told(Tell &&tell, Error &error) const noexcept
+    /// Returns the string of the C function `read`.
+    template <typename Read> std::string string_from(Read &&read, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
             char *text = nullptr;
-            tell(handle_.get(), &text, detail::Slot(error));
+            read(handle_.get(), &text, detail::Slot(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
             return std::string(detail::view(text));
         });
     }
-    /// Builds a text from parts with the C function `join`.
+    /// Builds a string from parts with the C function `join`.
     template <typename Join>
     std::string joined(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
     {

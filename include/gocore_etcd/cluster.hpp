@@ -73,7 +73,7 @@ public:
         };
         return detail::counted<int64_t>(std::forward<Handler>(handler), error, start);
     }
-    /// Removes the history before a revision, for all keys of all users. It is no error if that history was removed
+    /// Removes the history before a revision, for all keys of all users. It is not an error if that history was removed
     /// already. False on an error. The handler of compact_async is `handler(Error)`.
     bool compact(int64_t before, Timeout timeout, Error &error) const noexcept
     {

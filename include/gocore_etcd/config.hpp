@@ -11,15 +11,15 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// TLS settings. Each PEM document is given as a file name or as text. If all are empty, the system's authorities are
-/// trusted, and there is no client certificate.
+/// TLS settings. Each PEM document is given as a file name or as a string. If all are empty, the system's CA
+/// certificates are trusted, and there is no client certificate.
 struct Tls {
     std::string ca_file, ca_pem, cert_file, cert_pem, key_file, key_pem, server_name;
 };
 
 /// How a client reaches etcd. Empty and zero fields select the default.
 struct Config {
-    /// The members, such as "10.0.0.1:2379". One text may name several, separated by commas or semicolons.
+    /// The members, such as "10.0.0.1:2379". One string may name several, separated by commas or semicolons.
     std::vector<std::string> endpoints;
     std::string prefix, username, password;
     std::optional<Tls> tls;
@@ -42,19 +42,19 @@ struct ConnectOptions {
     /// A file with the user's password, in place of Config::password. It is read again whenever the client
     /// authenticates, so the password can change while the client runs.
     std::string password_file;
-    /// Constant labels of all metrics, which tell the clients of one program apart.
+    /// Constant labels of all metrics, which distinguish the clients of one program.
     std::map<std::string, std::string> metric_labels;
 };
 
 namespace detail {
 
-/// A text for C. An empty text means that there is none, and becomes NULL.
+/// A string for C. An empty string means that there is none, and becomes NULL.
 inline const char *optional_text(const std::string &given, const char *refusal, Error &error) noexcept
 {
     return given.empty() ? nullptr : text(given, refusal, error);
 }
 
-/// A Config as a struct of C. It borrows the texts, and sets `error` if one of them contains NUL.
+/// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
 class GOCORE_ETCD_CHANGED PlainConfig {
 public:
     PlainConfig(const Config &config, const ConnectOptions &options, Error &error)

@@ -8,8 +8,8 @@
 GOCORE_ETCD_BEGIN
 
 /// The base class of a source of your own. Only `load` must be implemented. Its functions run one at a time on a thread
-/// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error counts
-/// as UNAVAILABLE: a manager then goes on without the overlay, or with its last known values.
+/// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error
+/// counts as UNAVAILABLE: a manager then continues without the overlay, or with its last known values.
 class CustomSource {
 public:
     virtual ~CustomSource() = default;

@@ -22,8 +22,8 @@ struct Flag {
 
 /// The result of ConfigManager::parse_args.
 struct Arguments {
-    /// The arguments that are not flags of the configuration, in their order, without the name of the program. --help is
-    /// one of them.
+    /// The arguments that are not flags of the configuration, in their order, without the name of the program. --help
+    /// is one of them.
     std::vector<std::string> rest;
     /// One line for each flag, with its description and its default.
     std::string help;

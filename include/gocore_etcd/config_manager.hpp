@@ -1,4 +1,4 @@
-// The configuration of a program, stored in a YAML file or in etcd, with overlays on top. Documents are JSON text.
+// The configuration of a program, stored in a YAML file or in etcd, with overlays on top. Documents are JSON strings.
 // Which values take precedence: see the section "Configuration manager" of gocore_etcd.h.
 #ifndef GOCORE_ETCD_CONFIG_MANAGER_HPP
 #define GOCORE_ETCD_CONFIG_MANAGER_HPP
@@ -38,21 +38,21 @@ struct GOCORE_ETCD_CHANGED ConfigManagerSettings {
     bool environment = false;
     /// Whether the defaults are saved if nothing is stored yet.
     bool save_defaults = true;
-    /// Returns why a configuration must not be put in force, or an empty text to accept it. An exception refuses it
-    /// too. It runs on the thread that reads or writes the configuration, and for the watch where handlers run, so it
-    /// may run on several threads at once.
+    /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
+    /// It runs on the thread that reads or writes the configuration, and for the watch where handlers run, so it may
+    /// run on several threads at once.
     std::function<std::string(std::string_view json)> validate;
     /// Whether the defaults count as a type. Then a value of another kind than its default, such as "80a" for 80, is
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
     bool strict = false;
-    /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one in
-    /// etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
+    /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
+    /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
     bool start_with_last_accepted = false;
 };
 
 namespace detail {
 
-/// The settings as a struct of C. It borrows the texts, and sets `error` if one of them contains NUL or the source is
+/// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
 /// empty.
 class GOCORE_ETCD_CHANGED PlainSettings {
 public:
@@ -91,7 +91,8 @@ private:
     gocore_etcd_config_manager_settings plain_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
 };
 
-/// The program's function that changes a configuration. If it fails, it sets no draft, so that the update stores nothing.
+/// The program's function that changes a configuration. If it fails, it sets no draft, so that the update stores
+/// nothing.
 template <typename Change> struct Changer {
     Change change;
     /// Why the function has failed. Converts to false if it has not.
@@ -131,7 +132,7 @@ template <typename Call> void applied(Call &&call) noexcept
 
 using Validate = std::function<std::string(std::string_view json)>;
 
-/// Runs a validator. If it throws, the configuration is refused, and the exception's text is the reason.
+/// Runs a validator. If it throws, the configuration is refused, and the exception's message is the reason.
 inline bool validated(const Validate &validate, const char *json, char *why, size_t why_len) noexcept
 {
     bool accepted = false;
@@ -220,13 +221,13 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit ConfigManager(gocore_etcd_config_manager *handle) noexcept : handle_(handle) {}
 
-    /// Creates a manager. At first the defaults are in force. Reads and sends nothing yet. Empty on an error.
+    /// Creates a manager. At first the defaults are active. Reads and sends nothing yet. Empty on an error.
     static std::optional<ConfigManager> create(const ConfigManagerSettings &settings, Error &error) noexcept
     {
         return create(settings, std::string(), error);
     }
-    /// As above, with environment variables whose names start with `environment_prefix` instead of the name, for example
-    /// if Kubernetes has a service with the name of the configuration. Empty: the name.
+    /// As above, with environment variables whose names start with `environment_prefix` instead of the name, for
+    /// example if Kubernetes has a service with the name of the configuration. Empty: the name.
     static std::optional<ConfigManager> create(const ConfigManagerSettings &settings,
                                                const std::string &environment_prefix, Error &error) noexcept
     {
@@ -256,7 +257,7 @@ public:
         });
     }
 
-    /// The configuration in force. Before the first read, the defaults. Never waits. Empty on an error.
+    /// The active configuration. Before the first read, the defaults. Never waits. Empty on an error.
     std::string get(Error &error) const noexcept
     {
         return detail::contained(error, [&] {
@@ -273,15 +274,14 @@ public:
                                    gocore_etcd_config_snapshot_free});
         });
     }
-    /// Takes the flags of the configuration, such as `--server.max-conns 10`, out of the arguments of `main`. Returns the
-    /// other arguments and a help text, in which `flags` describe some of them. From the next read on, the flags that were
-    /// given take precedence over everything but overrides. The error for a wrong value names its flag.
+    /// Takes the flags of the configuration, such as `--server.max-conns 10`, out of the arguments of `main`. Returns
+    /// the other arguments and a help text, in which `flags` describe some of them. From the next read on, the flags
+    /// that were given take precedence over everything but overrides. The error for a wrong value names its flag.
     Arguments parse_args(int argc, const char *const *argv, const std::vector<Flag> &flags, Error &error) const noexcept
     {
         return detail::parse_args(handle_.get(), argc, argv, flags, error);
     }
-    /// Reads the configuration from all sources and puts it in force. False on an error; then the configuration in
-    /// force stays.
+    /// Reads the configuration from all sources and applies it. False on an error; then the active configuration stays.
     bool read(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_read(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
@@ -296,8 +296,7 @@ public:
                                                          detail::Slot(error));
         });
     }
-    /// Stores a whole configuration in the base and puts it in force. False on an error; then the configuration in
-    /// force stays.
+    /// Stores a whole configuration in the base and applies it. False on an error; then the active configuration stays.
     bool write(const std::string &json, Timeout timeout, Error &error) const noexcept
     {
         const char *document = detail::json_text(json, error);
@@ -314,10 +313,10 @@ public:
                                                                  callback..., detail::Slot(error));
                });
     }
-    /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as text, or an empty text
-    /// to change nothing. It runs again if somebody else has changed one of the same values meanwhile. False on an error.
-    /// If `change` throws, nothing is stored: the error is INVALID_ARGUMENT with the exception's message, and the overload
-    /// without an Error rethrows the exception.
+    /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as a string, or an
+    /// empty string to change nothing. It runs again if another client has changed one of the same values meanwhile.
+    /// False on an error. If `change` throws, nothing is stored: the error is INVALID_ARGUMENT with the exception's
+    /// message, and the overload without an Error rethrows the exception.
     template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) const noexcept
     {
         using Changer = detail::Changer<Change &>;
@@ -348,8 +347,8 @@ public:
             });
         });
     }
-    /// Reads the configuration and then watches all its sources. False on an error. If the base cannot be reached, it is
-    /// watched all the same; without a limit, this waits for it.
+    /// Reads the configuration and then watches all its sources. False on an error. If the base cannot be reached, it
+    /// is watched anyway; without a timeout, this waits for it.
     bool start_watch(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_start_watch(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
@@ -370,22 +369,22 @@ public:
         return gocore_etcd_config_manager_stop_watch(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
-    /// For how long there may have been a newer configuration than the one in force. Zero while all sources are watched and
-    /// can be read; empty before the base was read.
+    /// For how long there may have been a newer configuration than the active one. Zero while all sources are watched
+    /// and can be read; empty before the base was read.
     std::optional<std::chrono::milliseconds> age() const noexcept
     {
         const int64_t age = gocore_etcd_config_manager_age(handle_.get());
         return age < 0 ? std::nullopt : std::optional<std::chrono::milliseconds>(age);
     }
-    /// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
-    /// source has had no connection for some seconds. Otherwise the error converts to false.
+    /// Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a
+    /// watched source has had no connection for some seconds. Otherwise the error converts to false.
     Error last_error() const noexcept { return Error(gocore_etcd_config_manager_last_error(handle_.get())); }
     /// Returns to the initial state: ends the watch and the subscriptions, and applies the defaults. What is stored
     /// does not change.
     void reset() const noexcept { gocore_etcd_config_manager_reset(handle_.get()); }
-    /// Runs `handler(std::string_view old_json, std::string_view new_json)` whenever the configuration in force
-    /// changes. A slow handler receives several changes as one. If it throws, the configuration stays in force,
-    /// and on_error and last_error report the exception. Empty on an error.
+    /// Runs `handler(std::string_view old_json, std::string_view new_json)` whenever the active configuration changes.
+    /// A slow handler receives several changes as one. If it throws, the configuration stays active, and on_error and
+    /// last_error report the exception. Empty on an error.
     template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
@@ -397,14 +396,14 @@ public:
             gocore_etcd_config_manager_on_change(handle_.get(), callback, given..., detail::Slot(error));
         });
     }
-    /// Runs `handler(const Error &)` with each error that occurs while the configuration is watched. The configuration
-    /// in force stays. Empty on an error.
+    /// Runs `handler(const Error &)` with each error that occurs while the configuration is watched. The active
+    /// configuration stays. Empty on an error.
     template <typename Handler> Subscription on_error(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_error_callback callback = [](void *data, const gocore_etcd_error *problem) {
-            const Error told(gocore_etcd_error_clone(problem));
-            detail::guarded([&] { Data::of(data)(told); });
+            const Error copy(gocore_etcd_error_clone(problem));
+            detail::guarded([&] { Data::of(data)(copy); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_config_manager_on_error(handle_.get(), callback, given..., detail::Slot(error));

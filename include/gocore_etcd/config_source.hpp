@@ -1,5 +1,5 @@
-// Configuration sources: each stores one document, in etcd or in a YAML file. Documents are JSON text: see the section
-// "Configuration documents" of gocore_etcd.h.
+// Configuration sources: each stores one document, in etcd or in a YAML file. Documents are JSON strings: see the
+// section "Configuration documents" of gocore_etcd.h.
 #ifndef GOCORE_ETCD_CONFIG_SOURCE_HPP
 #define GOCORE_ETCD_CONFIG_SOURCE_HPP
 
@@ -24,8 +24,8 @@ struct ConfigSourceOptions {
 struct ConfigHistoryOptions : ConfigSourceOptions {
     /// Whether each save that changes something records a version: see ConfigSource::history.
     bool history = false;
-    /// How many versions are kept, from 2 to 1,000, and how many bytes their copies may have together. 0: the limit that
-    /// the newest version was recorded with, or else 100 versions and 8 MiB.
+    /// How many versions are kept, from 2 to 1,000, and how many bytes their copies may have together. 0: the limit
+    /// that the newest version was recorded with, or else 100 versions and 8 MiB.
     int64_t history_max_versions = 0;
     int64_t history_max_bytes = 0;
 };
@@ -66,7 +66,7 @@ public:
     }
     ~ConfigChange() = default;
 
-    /// The whole document after the change, as JSON text that lives as long as the change. Empty if no document is
+    /// The whole document after the change, as a JSON string that lives as long as the change. Empty if no document is
     /// stored.
     std::optional<std::string_view> json() const noexcept
     {
@@ -117,7 +117,7 @@ inline std::optional<gocore_etcd_config_save_options> plain(const ConfigSaveOpti
     return plain;
 }
 
-/// The options as a struct of C, which borrows the message. Empty if that contains NUL.
+/// The options as a C struct, which borrows the message. Empty if that contains NUL.
 inline std::optional<gocore_etcd_config_save_options> plain(const ConfigMessageOptions &options, Error &error) noexcept
 {
     auto plain = detail::plain(static_cast<const ConfigSaveOptions &>(options), error);
@@ -125,7 +125,7 @@ inline std::optional<gocore_etcd_config_save_options> plain(const ConfigMessageO
     return plain->message == nullptr ? std::nullopt : plain;
 }
 
-/// A document as text for C.
+/// A document as a string for C.
 inline const char *json_text(const std::string &json, Error &error) noexcept
 {
     return text(json, "invalid argument: json: must not contain NUL", error);
@@ -136,7 +136,7 @@ inline const char *config_name(const std::string &name, Error &error) noexcept
     return text(name, "invalid argument: name: must not contain NUL", error);
 }
 
-/// A text that a C function returned, and that must be freed.
+/// A string that a C function returned, and that must be freed.
 using Text = Handle<char, gocore_etcd_string_free>;
 
 /// As started, for a call that loads a document. The handler receives a ConfigDocument and the error.
@@ -176,8 +176,8 @@ public:
         gocore_etcd_config_source_open_file(directory, file, &source, detail::Slot(error));
         return detail::taken_as<ConfigSource>(source);
     }
-    /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of its
-    /// functions yet. Empty on an error.
+    /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of
+    /// its functions yet. Empty on an error.
     static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options,
                                               Error &error) noexcept
     {
@@ -189,13 +189,14 @@ public:
     }
 
     const gocore_etcd_config_source *get() const noexcept { return handle_.get(); }
-    /// Makes the watches of a source of your own load it now, instead of at the end of their poll interval. Never waits.
+    /// Makes the watches of a source of your own load it now, instead of at the end of their poll interval. Never
+    /// waits.
     void notify() const noexcept { gocore_etcd_config_source_notify(handle_.get()); }
 
     /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored.
     ///
-    /// If etcd does not answer, a client that is lazy and has a cache_dir returns the last known document. Save that one
-    /// only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
+    /// If etcd does not answer, a client that is lazy and has a cache_dir returns the last known document. Save that
+    /// one only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
     ConfigDocument load(Timeout timeout, Error &error) const noexcept
     {
         return detail::contained(error, [&] {
@@ -256,8 +257,8 @@ public:
         };
         return document != nullptr && detail::counted<int64_t>(std::forward<Handler>(handler), error, start);
     }
-    /// Loads the document of `other` and saves it here. Unlike JSON text, this keeps how the values were written: 1.10
-    /// stays 1.10.
+    /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
+    /// 1.10.
     template <typename Options = ConfigSaveOptions>
     int64_t save_from(const ConfigSource &other, const Options &options, Error &error) const noexcept
     {
@@ -323,7 +324,7 @@ public:
         });
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
-    /// change. The errors are those of load_version and save, and CONFLICT if somebody else saves during the call.
+    /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call.
     template <typename Options = ConfigSaveOptions>
     int64_t rollback(int64_t version, const Options &options, Error &error) const noexcept
     {

@@ -24,7 +24,8 @@ struct ConfigVersion {
     /// The etcd user, or the login name if there was none. Empty for changes by others, and so is the host.
     std::string user;
     std::string host;
-    /// What was done, for people, such as "save" or "rollback to version 3". "damaged" for an entry that cannot be read.
+    /// What was done, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an entry that
+    /// cannot be read.
     std::string action;
     std::string message;
     /// Whether programs without a history wrote this state, with one or several changes.

@@ -46,7 +46,7 @@ inline Descriptor descriptor_of(const gocore_etcd_instance *instance)
     return found;
 }
 
-/// Metadata as an array of C. It borrows the texts, and sets `error` if one of them contains NUL.
+/// Metadata as a C array. It borrows the strings, and sets `error` if one of them contains NUL.
 class PlainMetadata {
 public:
     PlainMetadata(const Metadata &metadata, Error &error)
@@ -64,7 +64,7 @@ private:
     gocore_etcd_metadata none_ = {nullptr, nullptr};
 };
 
-/// A Descriptor as a struct of C. It borrows the texts, and sets `error` if one of them contains NUL.
+/// A Descriptor as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
 class PlainDescriptor {
 public:
     PlainDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)

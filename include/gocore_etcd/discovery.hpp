@@ -10,7 +10,7 @@ GOCORE_ETCD_BEGIN
 
 namespace detail {
 
-/// The name of a service as text for C.
+/// The name of a service as a string for C.
 inline const char *service_name(const std::string &name, Error &error) noexcept
 {
     return text(name, "invalid argument: name: must not contain NUL", error);
@@ -48,8 +48,8 @@ public:
                detail::copied_to<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
                                  detail::copied>(std::forward<Handler>(handler), error, start);
     }
-    /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for people and
-    /// tools.
+    /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
+    /// and tools.
     std::vector<std::string> services(Timeout timeout, Error &error) const noexcept
     {
         return detail::contained(error, [&] {

@@ -34,7 +34,7 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_election_options plain(const ElectionOpti
     return plain;
 }
 
-/// The name of an election as text for C.
+/// The name of an election as a string for C.
 inline const char *election_key(const std::string &key, Error &error) noexcept
 {
     return text(key, "invalid argument: key: must not contain NUL", error);
@@ -45,7 +45,7 @@ inline const char *identity_text(const std::string &identity, Error &error) noex
     return text(identity, "invalid argument: identity: must not contain NUL", error);
 }
 
-/// The texts of a candidate for C. Converts to false, and sets the error, if one of them contains NUL.
+/// The strings of a candidate for C. Converts to false, and sets the error, if one of them contains NUL.
 struct Candidate {
     const char *key, *identity;
 
@@ -77,7 +77,7 @@ template <typename Start, typename Stop> struct Work {
 
 } // namespace detail
 
-/// The functions of Client for elections. Keys lie below the client's prefix. An identity is any text that is not
+/// The functions of Client for elections. Keys lie below the client's prefix. An identity is any string that is not
 /// blank.
 template <typename Client> class WithElections {
 public:
@@ -95,7 +95,7 @@ public:
                                       &leadership, detail::Slot(error));
         return detail::taken_as<Leadership>(leadership);
     }
-    /// Takes the leadership if nobody leads or campaigns for it. Empty if somebody does, and on an error.
+    /// Takes the leadership if it has no leader and no candidate. Empty if another client does, and on an error.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options, Error &error) const noexcept
     {
@@ -184,7 +184,7 @@ public:
             return Subscription(run);
         });
     }
-    /// Returns the current leader of a key. Empty if nobody leads, and on an error.
+    /// Returns the current leader of a key. Empty if there is no leader, and on an error.
     std::optional<Leader> leader(const std::string &key, Timeout timeout, Error &error) const noexcept
     {
         const char *name = detail::election_key(key, error);
@@ -195,9 +195,9 @@ public:
         return detail::taken_as<Leader>(leader);
     }
     /// Observes who leads a key: `handler(std::optional<Leader>, Error problem)` receives the current leader, or that
-    /// nobody leads, and then every change. `problem` says why the leader cannot be read, and otherwise converts to
+    /// there is none, and then every change. `problem` says why the leader cannot be read, and otherwise converts to
     /// false. An earlier leader never follows a later one, unless the cluster is restored from a backup; then this
-    /// starts anew. Empty on an error.
+    /// starts over. Empty on an error.
     template <typename Handler>
     Subscription observe(const std::string &key, Handler &&handler, Error &error) const noexcept
     {

@@ -41,10 +41,10 @@ using Milliseconds = std::chrono::milliseconds;
 inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
 
 /// How long a call may take: a duration or a point in time. A duration of zero is the call's default, and -1 ms
-/// (`wait_forever`) is no limit. A duration of more than a year is refused. Computed limits are best passed as a point
-/// in time. If that has passed, the call is a single try, as with a duration below -1 ms. A single try only waits for
-/// etcd, within the client's request timeout, and not for other owners. A call that can do nothing but wait then only
-/// checks the current state.
+/// (`wait_forever`) is no limit. A duration of more than a year is refused. Computed timeouts are best passed as a
+/// point in time. If that has passed, the call is a single try, as with a duration below -1 ms. A single try only waits
+/// for etcd, within the client's request timeout, and not for other owners. A call that can do nothing but wait then
+/// only checks the current state.
 class Timeout : public Milliseconds {
 public:
     constexpr Timeout() noexcept : Milliseconds(0) {}
@@ -59,13 +59,13 @@ public:
     }
 
     bool is_single_try() const noexcept { return left() < wait_forever; }
-    /// The limit for C functions that send a request.
+    /// The timeout for C functions that send a request.
     int64_t for_request() const noexcept
     {
         const Milliseconds limit = left();
         return limit < wait_forever ? 0 : limit.count();
     }
-    /// The limit for C functions that wait for something else.
+    /// The timeout for C functions that wait for something else.
     int64_t for_wait() const noexcept
     {
         const Milliseconds limit = left();
@@ -73,8 +73,8 @@ public:
     }
 
 private:
-    // A point in time is stored in the same number as a duration, as `epoch` and the clock's microseconds. So the options
-    // of calls have the same size as in version 0.1.0. No duration is stored as a number below `min_duration`.
+    // A point in time is stored in the same number as a duration, as `epoch` and the clock's microseconds. So the
+    // options of calls have the same size as in version 0.1.0. No duration is stored as a number below `min_duration`.
     static constexpr int64_t min_duration = Milliseconds::min().count() / 2;
     static constexpr int64_t epoch = min_duration + min_duration / 2;
 
@@ -144,8 +144,8 @@ public:
         : status_(status), maybe_applied_(maybe_applied), text_(text)
     {
     }
-    /// An error with a message of the program's own, which is copied. If there is no memory for that, the message is the
-    /// name of the status.
+    /// An error with a message of the program's own, which is copied. If there is no memory for that, the message is
+    /// the name of the status.
     Error(gocore_etcd_status status, const std::string &message) noexcept
         : status_(status), text_(gocore_etcd_status_text(status))
     {
@@ -190,7 +190,7 @@ template <typename T, typename Plain> std::optional<T> taken_as(Plain *handle) n
     return handle == nullptr ? std::nullopt : std::optional<T>(std::in_place, handle);
 }
 
-/// The error output for a call of C. It clears the Error at first, and sets it when the call has returned an error.
+/// The error output for a C call. It clears the Error at first, and sets it when the call has returned an error.
 class Slot {
 public:
     explicit Slot(Error &error) noexcept : error_(error) { error_ = Error(); }
@@ -213,8 +213,8 @@ inline Error out_of_memory(bool maybe_applied) noexcept
     return Error(GOCORE_ETCD_STATUS_RESOURCE_EXHAUSTED, "resource exhausted: there is no memory left", maybe_applied);
 }
 
-/// Takes the result of a C getter that only returns NULL for a `handle` that is NULL or was made before a fork. Sets the
-/// error in the second case.
+/// Takes the result of a C getter that only returns NULL for a `handle` that is NULL or was made before a fork. Sets
+/// the error in the second case.
 template <typename T> T *or_error(T *result, const void *handle, Error &error) noexcept
 {
     if (handle != nullptr && result == nullptr)
@@ -235,7 +235,7 @@ template <typename Call> auto contained(Error &error, Call &&call, bool maybe_ap
     return result;
 }
 
-/// A text for C. If it contains NUL, where C would take it to end, sets the error and returns NULL.
+/// A string for C. If it contains NUL, where C would take it to end, sets the error and returns NULL.
 inline const char *text(const std::string &text, const char *refusal, Error &error) noexcept
 {
     if (text.find('\0') == std::string::npos)
@@ -244,7 +244,7 @@ inline const char *text(const std::string &text, const char *refusal, Error &err
     return nullptr;
 }
 
-/// A text of the C interface, which lives as long as its handle.
+/// A string of the C interface, which lives as long as its handle.
 inline std::string_view view(const char *text) noexcept { return text == nullptr ? std::string_view() : text; }
 
 inline std::string_view view(const uint8_t *bytes, size_t len) noexcept

@@ -174,7 +174,7 @@ inline std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 template <typename Client> class WithJobs {
 public:
     /// Starts the job `name` if no host has started it in this period. Empty if one has, while an earlier run or
-    /// somebody else holds the lock `name`, and on an error.
+    /// another client holds the lock `name`, and on an error.
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {

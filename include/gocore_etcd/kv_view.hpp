@@ -10,8 +10,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While etcd
-/// is unavailable, it keeps its last content.
+/// A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While
+/// etcd is unavailable, it keeps its last content.
 class [[nodiscard]] KvView {
 public:
     KvView() noexcept = default;
@@ -43,8 +43,8 @@ public:
             return Listing(listing.get());
         });
     }
-    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is no limit. False on
-    /// an error.
+    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is no limit. False
+    /// on an error.
     bool wait_synced(size_t min_keys, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_kv_view_wait_synced(handle_.get(), min_keys, timeout.for_wait(), detail::handle_of(cancel),
@@ -96,8 +96,8 @@ private:
 /// The functions of Kv for views.
 template <typename Kv> class WithViews {
 public:
-    /// Creates a view of a range. It starts to read in the background at once; KvView::wait_synced waits for the result. A
-    /// range with settings for reading, such as a limit, is refused. Empty on an error.
+    /// Creates a view of a range. It starts to read in the background at once; KvView::wait_synced waits for the
+    /// result. A range with settings for reading, such as a limit, is refused. Empty on an error.
     [[nodiscard]] std::optional<KvView> view(const Range &range, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);

@@ -13,7 +13,7 @@ namespace detail {
 class BorrowedLeadership;
 } // namespace detail
 
-/// A leadership. The destructor gives it back in the background.
+/// A leadership. The destructor releases it in the background.
 class [[nodiscard]] Leadership
     : public Losable<gocore_etcd_leadership, gocore_etcd_leadership_loss_reason, gocore_etcd_leadership_wait_lost,
                      gocore_etcd_leadership_on_lost, gocore_etcd_leadership_free> {
@@ -50,7 +50,7 @@ public:
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
     }
-    /// Gives the leadership back. False on an error.
+    /// Releases the leadership. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leadership_resign(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
@@ -73,7 +73,7 @@ public:
         });
     }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
-    /// leadership has ended. Empty if nobody leads, and on an error.
+    /// leadership has ended. Empty if there is no leader, and on an error.
     std::optional<Leader> leader(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_leader *leader = nullptr;

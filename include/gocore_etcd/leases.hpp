@@ -55,8 +55,8 @@ inline std::vector<int64_t> copied_ids(const gocore_etcd_lease_listing *listing)
 
 } // namespace detail
 
-/// Grants, renews, reads and revokes leases by their id. A lease ends when its TTL has passed without a renewal, or when
-/// it is revoked; its keys are deleted then. It does not end with this process or its client. For a lease that is
+/// Grants, renews, reads and revokes leases by their id. A lease ends when its TTL has passed without a renewal, or
+/// when it is revoked; its keys are deleted then. It does not end with this process or its client. For a lease that is
 /// renewed automatically, use Client::lease. This does not keep its client alive: the client must outlive it.
 ///
 /// The form of each function with `_async` does not block: `handler(result, Error)` runs exactly once, possibly before
@@ -65,9 +65,9 @@ class Leases {
 public:
     explicit Leases(gocore_etcd_client *client) noexcept : client_(client) {}
 
-    /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a renewal.
-    /// Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then
-    /// applies. There is no default.
+    /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a
+    /// renewal. Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL,
+    /// which then applies. There is no default.
     int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;
@@ -82,8 +82,8 @@ public:
                                                   detail::Slot(error));
         });
     }
-    /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease does
-    /// not exist (any more).
+    /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease
+    /// does not exist (any more).
     Milliseconds renew(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         int64_t ttl = 0;
@@ -102,8 +102,8 @@ public:
             return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), started..., detail::Slot(error));
         });
     }
-    /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and on
-    /// an error.
+    /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and
+    /// on an error.
     std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
@@ -125,7 +125,8 @@ public:
         return detail::copied_to<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
                                  detail::copied_lease>(std::forward<Handler>(handler), error, start);
     }
-    /// Revokes a lease, which deletes its keys. False on an error. It is no error if the lease does not exist (any more).
+    /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
+    /// more).
     bool revoke(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leases_revoke(client_, id, timeout.for_request(), detail::Slot(error)) ==

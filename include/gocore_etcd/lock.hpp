@@ -111,7 +111,7 @@ inline gocore_etcd_lock_options plain(const SharedLockOptions &options) noexcept
     return plain;
 }
 
-/// The name of a lock as text for C.
+/// The name of a lock as a string for C.
 inline const char *lock_name(const std::string &key, Error &error) noexcept
 {
     return text(key, "invalid argument: key: must not contain NUL", error);

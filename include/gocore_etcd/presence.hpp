@@ -13,16 +13,16 @@ GOCORE_ETCD_BEGIN
 /// The functions of Kv that depend on whether a key exists.
 template <typename Kv> class WithPresence {
 public:
-    /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write; 0 if the key existed, and
-    /// on an error.
+    /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write; 0 if the key existed,
+    /// and on an error.
     int64_t put_if_absent(std::string_view key, std::string_view value, const PutOptions &options,
                           Error &error) const noexcept
     {
         const auto write = [&](auto... given) { gocore_etcd_kv_put_if_absent(raw(), given..., detail::Slot(error)); };
         return detail::put(key, value, options, write);
     }
-    /// As put_if_absent, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result, possibly
-    /// before this returns. False on an error; then the handler never runs.
+    /// As put_if_absent, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result,
+    /// possibly before this returns. False on an error; then the handler never runs.
     template <typename Handler>
     bool put_if_absent_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                              Error &error) const noexcept
@@ -33,8 +33,8 @@ public:
                                                       options.timeout.for_request(), callback..., detail::Slot(error));
         });
     }
-    /// Returns a key as soon as it exists. It keeps waiting while etcd is unavailable. `timeout`: by default there is no
-    /// limit. Empty on an error.
+    /// Returns a key as soon as it exists. It keeps waiting while etcd is unavailable. `timeout`: by default there is
+    /// no limit. Empty on an error.
     std::optional<Entry> wait_for(std::string_view key, Timeout timeout, const CancelToken *cancel,
                                   Error &error) const noexcept
     {

@@ -33,7 +33,7 @@ inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error
 
 } // namespace detail
 
-/// The functions of Kv that return previous values. The user needs the right to read the keys too.
+/// The functions of Kv that return previous values. The user needs permission to read the keys too.
 template <typename Kv> class WithPrevious {
 public:
     /// Writes a key and returns its previous value, as one atomic operation.
@@ -46,8 +46,8 @@ public:
         });
         return detail::put_result(revision, prev, error);
     }
-    /// As put_with_prev, without blocking. `handler(PutResult, Error)` runs exactly once with the result, possibly before
-    /// this returns. False on an error; then the handler never runs.
+    /// As put_with_prev, without blocking. `handler(PutResult, Error)` runs exactly once with the result, possibly
+    /// before this returns. False on an error; then the handler never runs.
     template <typename Handler>
     bool put_with_prev_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                              Error &error) const noexcept
@@ -66,8 +66,8 @@ public:
                                                       detail::Slot(error));
         });
     }
-    /// Deletes a key or a range, and returns the deleted keys with their last values. The revision of the result is that
-    /// of the deletion.
+    /// Deletes a key or a range, and returns the deleted keys with their last values. The revision of the result is
+    /// that of the deletion.
     Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);

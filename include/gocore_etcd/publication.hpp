@@ -91,8 +91,8 @@ public:
                                                            callback..., detail::Slot(error));
         });
     }
-    /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the key is unpublished.
-    /// Empty on an error.
+    /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the key is
+    /// unpublished. Empty on an error.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {

@@ -7,8 +7,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and what
-/// the server grants counts. `timeout`: 0 is the client's request timeout.
+/// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and
+/// what the server grants counts. `timeout`: 0 is the client's request timeout.
 struct PublishOptions {
     Milliseconds ttl{0};
     Timeout timeout = {};
@@ -34,8 +34,8 @@ inline gocore_etcd_publish_options plain(const PublishOptions &options) noexcept
 /// The functions of Kv that publish keys.
 template <typename Kv> class WithPublishing {
 public:
-    /// Writes a key and keeps it in etcd until Publication::unpublish. If it disappears, or is overwritten without a lease,
-    /// it is written again as soon as etcd answers. The value has at most 1 MiB. Empty on an error.
+    /// Writes a key and keeps it in etcd until Publication::unpublish. If it disappears, or is overwritten without a
+    /// lease, it is written again as soon as etcd answers. The value has at most 1 MiB. Empty on an error.
     [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
                                                      const PublishOptions &options, Error &error) const noexcept
     {

@@ -30,8 +30,8 @@ enum class Order : int32_t {
 
 namespace detail {
 
-// Range and GetOptions must keep their size. So a serializable read is stored in their `revision`, as a number far below
-// zero, which no revision has.
+// Range and GetOptions must keep their size. So a serializable read is stored in their `revision`, as a number far
+// below zero, which no revision has.
 inline constexpr int64_t any_member = std::numeric_limits<int64_t>::min();
 constexpr bool is_serializable(int64_t revision) noexcept { return revision < any_member / 2; }
 constexpr int64_t plain_revision(int64_t revision) noexcept
@@ -44,7 +44,7 @@ constexpr int32_t length_of(int32_t prefix_len) noexcept { return prefix_len < -
 
 } // namespace detail
 
-/// Selects keys, and how they are read. Text converts to the range of this one key. A large range is read in pages:
+/// Selects keys, and how they are read. A string converts to the range of this one key. A large range is read in pages:
 ///
 ///     std::optional<Range> range = Range::prefix("/jobs/");
 ///     range->limit = 1000;
@@ -60,8 +60,9 @@ struct Range {
     Content content = Content::all;
     Order order = Order::key;
     /// For a prefix: its length, which the constructors set. If a range with a `limit` then gets the last key of a page
-    /// and a NUL character as its `key`, it continues after that key. Without a limit, `key` is the prefix, whatever it
-    /// ends with. `next_page` stores -2 - length. (It takes the place of padding, so that the size is as in version 0.1.0.)
+    /// and a NUL character as its `key`, it continues after that key. So pass a binary prefix, which may end with NUL,
+    /// to `Range::prefix` as a whole, and do not append it to `key`. Without a limit, `key` is always the prefix.
+    /// `next_page` stores -2 - length. (It takes the place of padding, so that the size is as in version 0.1.0.)
     int32_t prefix_len = -1;
     /// Reads the state at this revision; zero is the current one. Set it before calling `serializable`.
     int64_t revision = 0;
@@ -93,8 +94,8 @@ struct Range {
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
-    /// an error. All pages are of the revision of the first one. A range that is sorted by creation has no pages, because
-    /// etcd can only continue after a key: that is the error INVALID_ARGUMENT.
+    /// an error. All pages are of the revision of the first one. A range that is sorted by creation has no pages,
+    /// because etcd can only continue after a key: that is the error INVALID_ARGUMENT.
     std::optional<Range> next_page(const Listing &page, Error &error) const noexcept
     {
         return detail::contained(error, [&]() -> std::optional<Range> {
@@ -145,7 +146,7 @@ struct Range {
 
 namespace detail {
 
-/// The range without its key, as a struct of C. It borrows the texts.
+/// The range without its key, as a C struct. It borrows the strings.
 GOCORE_ETCD_CHANGED inline gocore_etcd_range_options plain(const Range &range) noexcept
 {
     gocore_etcd_range_options plain = GOCORE_ETCD_RANGE_OPTIONS_INIT;

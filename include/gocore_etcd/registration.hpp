@@ -32,7 +32,7 @@ struct DescriptorUpdate {
 
 namespace detail {
 
-/// A DescriptorUpdate as a struct of C. It borrows the texts, and sets `error` if one of them contains NUL.
+/// A DescriptorUpdate as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
 class PlainUpdate {
 public:
     PlainUpdate(const DescriptorUpdate &update, Error &error)
@@ -120,9 +120,9 @@ public:
             return !error && detail::completed(std::forward<Handler>(handler), error, start);
         });
     }
-    /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or while
-    /// the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as etcd
-    /// answers.
+    /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or
+    /// while the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as
+    /// etcd answers.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::Slot(error)) ==

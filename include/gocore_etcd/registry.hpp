@@ -24,8 +24,8 @@ struct RegisterOptions {
 /// A health check. The instance is listed only while it passes. The first check runs before the instance is listed, and
 /// each change is logged with its reason.
 struct HealthCheck {
-    /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It runs
-    /// like any handler, and may block. Empty: no check.
+    /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It
+    /// runs like any handler, and may block. Empty: no check.
     std::function<bool()> check = {};
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
     Milliseconds interval{0};
@@ -49,7 +49,7 @@ inline bool run_check(void *function, char *why, size_t why_len) noexcept
     return passes;
 }
 
-/// The options as a struct of C. It owns a copy of the check's function, so it must be passed to the library.
+/// The options as a C struct. It owns a copy of the check's function, so it must be passed to the library.
 inline gocore_etcd_register_options plain(const RegisterOptions &options, const HealthCheck &health)
 {
     gocore_etcd_register_options plain = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
@@ -70,7 +70,7 @@ inline gocore_etcd_register_options plain(const RegisterOptions &options, const 
 
 } // namespace detail
 
-/// The functions of Client for registration. (`register` is a keyword of C++.)
+/// The functions of Client for registration. (`register` is a C++ keyword.)
 template <typename Client> class WithRegistry {
 public:
     /// Registers an instance and keeps it registered until Registration::deregister. Empty on an error.

@@ -13,9 +13,9 @@ GOCORE_ETCD_BEGIN
 
 /// Options of a view.
 struct ViewOptions {
-    /// When no instance is left in etcd, how long the view goes on showing the last ones: for the day on which all
-    /// instances lose etcd and go on working. Those that have left the list within 30 s before count as the last ones. As
-    /// soon as one is registered again, the list is that of etcd. Zero: not at all.
+    /// When no instance is left in etcd, how long the view keeps showing the last ones: in case all instances lose
+    /// their connection to etcd but keep working. Those that have left the list within 30 s before count as the last
+    /// ones. As soon as one is registered again, the list is that of etcd. Zero: not at all.
     Milliseconds keep_last{0};
 };
 
@@ -26,18 +26,18 @@ struct PickOptions {
     /// Only instances for which this returns true. If it throws, the instance is not picked, and the exception is
     /// logged. It runs during the call, and may use the view.
     std::function<bool(const Descriptor &)> filter = {};
-    /// Chooses the instance by this text instead of in turn (consistent hashing). Every process, in every language,
+    /// Chooses the instance by this string instead of in turn (consistent hashing). Every process, in every language,
     /// chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
     std::optional<std::string> key = {};
     /// Gives each instance a share of the calls, or of the keys, that is proportional to its metadata entry "weight": a
-    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the log
-    /// has a warning.
+    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
+    /// log has a warning.
     bool weighted = false;
 };
 
 namespace detail {
 
-/// PickOptions as a struct of C. It borrows the texts and the filter, and sets `error` if a text contains NUL.
+/// PickOptions as a C struct. It borrows the strings and the filter, and sets `error` if a string contains NUL.
 class GOCORE_ETCD_CHANGED PlainPickOptions {
 public:
     PlainPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
@@ -84,8 +84,8 @@ public:
 
     /// The instance to call.
     const Descriptor &instance() const noexcept { return instance_; }
-    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
-    /// this call began.
+    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported
+    /// after this call began.
     void succeeded() const noexcept { gocore_etcd_service_call_succeeded(handle_.get()); }
     /// Reports that the call has failed, as ServiceView::report_failure does.
     void failed() const noexcept { gocore_etcd_service_call_failed(handle_.get()); }
@@ -96,7 +96,7 @@ private:
 };
 
 /// A live list of the instances of a service. It is kept up to date in the background, and reading it needs no request.
-/// While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep calling
+/// While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep calling
 /// them.
 class [[nodiscard]] ServiceView {
 public:
@@ -108,7 +108,8 @@ public:
     int64_t revision() const noexcept { return gocore_etcd_service_view_revision(handle_.get()); }
     /// How long changes may have been missing from the list. Zero while changes arrive as they happen.
     Milliseconds age() const noexcept { return Milliseconds(gocore_etcd_service_view_age(handle_.get())); }
-    /// Whether etcd has no instance of the service any more, and the view shows the last ones, see ViewOptions::keep_last.
+    /// Whether etcd has no instance of the service any more, and the view shows the last ones, see
+    /// ViewOptions::keep_last.
     bool keeps_last() const noexcept { return gocore_etcd_service_view_keeps_last(handle_.get()); }
 
     /// The last known instances, sorted by id. Empty before the first read, and on an error.
@@ -131,11 +132,11 @@ public:
             return taken(instance);
         });
     }
-    /// As pick, with options. Empty if no instance is accepted, and on an error. With a key or a filter, it looks at every
-    /// instance.
+    /// As pick, with options. Empty if no instance is accepted, and on an error. With a key or a filter, it looks at
+    /// every instance.
     ///
-    /// It prefers the instances whose metadata has all entries of `prefer`. The others are the fallback: they are chosen
-    /// while no preferred one is listed, or all of those are avoided.
+    /// It prefers the instances whose metadata has all entries of `prefer`. The others are the fallback: they are
+    /// chosen while no preferred one is listed, or all of those are avoided.
     std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer, Error &error) const noexcept
     {
         return detail::contained(error, [&]() -> std::optional<Descriptor> {
@@ -159,16 +160,16 @@ public:
             return begun == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, begun);
         });
     }
-    /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid it
-    /// for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another
-    /// one every 20 s, until report_success or until it is registered anew. If all instances are avoided, all are returned
-    /// again.
+    /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid
+    /// it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and
+    /// another one every 20 s, until report_success or until it is registered anew. If all instances are avoided, all
+    /// are returned again.
     void report_failure(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_failure);
     }
-    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure. It does so even if the
-    /// call began before the failure; ServiceCall tells these cases apart.
+    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure. It does so even if
+    /// the call began before the failure; ServiceCall distinguishes these cases.
     void report_success(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_success);

@@ -36,7 +36,7 @@ public:
     /// outside of the handlers of subscriptions.
     static bool cancel_current() noexcept { return gocore_etcd_subscription_cancel_current(); }
     /// For a subscription that observes an election: whether it receives changes as they happen. False before the first
-    /// answer, and while etcd is unavailable or denies access; somebody else may lead by then. False for every other
+    /// answer, and while etcd is unavailable or denies access; another client may lead by then. False for every other
     /// subscription, and for one that has ended.
     bool is_current() const noexcept { return gocore_etcd_subscription_is_current(handle_.get()); }
 
@@ -50,8 +50,8 @@ namespace detail {
 /// the handlers again.
 enum class ErrorSink { log, standard_error };
 
-/// Reports an exception of a handler. If nobody subscribes to the log, it goes to stderr. The buffer is fixed, because
-/// there may be no memory, so a long text is cut.
+/// Reports an exception of a handler. If the log has no subscriber, it goes to stderr. The buffer is fixed, because
+/// there may be no memory, so a long string is cut.
 inline void tell_thrown(const char *what, ErrorSink sink) noexcept
 {
     char text[1024];

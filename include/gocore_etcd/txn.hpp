@@ -89,8 +89,9 @@ class Txn {
 public:
     /// Adds a condition; all must hold.
     Txn &when(Compare compare) { return compares_.push_back(std::move(compare)), *this; }
-    /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock; then the condition
-    /// does not hold. After an empty lock, the commit is refused. A transaction may have several guards; all must hold.
+    /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock; then the
+    /// condition does not hold. After an empty lock, the commit is refused. A transaction may have several guards; all
+    /// must hold.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();
@@ -136,7 +137,7 @@ inline Op Op::txn(Txn inner)
 
 namespace detail {
 
-/// A Txn as a struct of C. It borrows the texts, and sets `error` if a guard is empty.
+/// A Txn as a C struct. It borrows the strings, and sets `error` if a guard is empty.
 class GOCORE_ETCD_CHANGED PlainTxn {
 public:
     PlainTxn(const Txn &txn, Error &error) : error_(error)

@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, Limit, Operation};
 
-use crate::client::{CALLBACK_LIMIT, gocore_etcd_client};
+use crate::client::{CALLBACK_TIMEOUT, gocore_etcd_client};
 use crate::common::args::{handle, limit};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::client_shared::{ClientShared, Until, left};
@@ -22,15 +22,15 @@ use crate::common::executor::{self, CallbackExecutor};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// As gocore_etcd_client_close, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns. It runs after every other callback of this client and its `user_free`, unless the time limit ends first.
+/// returns. It runs after every other callback of this client and its `user_free`, unless the timeout ends first.
 ///
 /// The other parameters are those of gocore_etcd_client_close. As soon as this call begins, every other call fails with
 /// CLOSED.
 ///
 /// Ownership: borrows `client`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close_async(
     client: *mut gocore_etcd_client,
@@ -42,7 +42,7 @@ pub extern "C" fn gocore_etcd_client_close_async(
 ) -> gocore_etcd_status {
     begin("client.close_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let until = client.closes_by(limit(op, timeout_ms)?, CALLBACK_LIMIT);
+        let until = client.set_close_deadline(limit(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.closing.cancel();
         let (closing, others) = (client.client.clone(), client.others_ended());
         let work = client.unless_over(op, async move {
@@ -55,15 +55,15 @@ pub extern "C" fn gocore_etcd_client_close_async(
     })
 }
 
-/// The time limit of gocore_etcd_client_finish if neither the call nor the configuration has one.
-const FINISH_LIMIT: Duration = Duration::from_secs(5);
+/// The timeout of gocore_etcd_client_finish if neither the call nor the configuration has one.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The last call on a client, before gocore_etcd_client_free. It closes the client if that has not been done. If the
 /// client was connected with GOCORE_ETCD_CALLBACKS_DISPATCH, it also runs all remaining callbacks and their `user_free`
 /// on this thread. None of them runs after this has returned, and no new ones can begin: such calls fail with CLOSED.
 ///
-/// `timeout_ms`: 0 is what is left of the time limit of the last gocore_etcd_client_close; if there was none, the
-/// configuration's `close_timeout_ms`, else 5 s. At the limit, calls in flight complete with CLOSED. The time that
+/// `timeout_ms`: 0 is what is left of the timeout of the last gocore_etcd_client_close; if there was none, the
+/// configuration's `close_timeout_ms`, else 5 s. At the timeout, calls in flight complete with CLOSED. The time that
 /// callbacks take on this thread is not limited. Work of gocore_etcd_election_run that has not returned by then
 /// continues.
 ///
@@ -81,9 +81,9 @@ pub extern "C" fn gocore_etcd_client_finish(
     let op = "client.finish";
     enter(op, err, || {
         let client = handle(op, "client", client)?;
-        let until = match (limit(op, timeout_ms)?, client.was_to_close_by()) {
+        let until = match (limit(op, timeout_ms)?, client.close_deadline()) {
             (Limit::Default, Some(until)) => until,
-            (limit, _) => client.closes_by(limit, FINISH_LIMIT),
+            (limit, _) => client.set_close_deadline(limit, FINISH_TIMEOUT),
         };
         match &client.executor {
             CallbackExecutor::Dispatch(queue) if !executor::is_inside() => finish(op, &client, queue, until),
@@ -110,11 +110,11 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Un
         // Calls in flight now call back, and no new ones begin.
         background.over.cancel();
         let rest = background.callbacks_ended();
-        let tell = move |_: Result<()>| {
+        let report = move |_: Result<()>| {
             drop(outcome.set(closed));
             queued.wake();
         };
-        Operation::start(&last, op, Limit::Never, CancelToken::new(), rest.map(Ok), tell);
+        Operation::start(&last, op, Limit::Never, CancelToken::new(), rest.map(Ok), report);
     };
     Operation::start(&runtime, op, left(until), CancelToken::new(), close, complete);
     drop(runtime);

@@ -8,7 +8,9 @@ use std::time::Duration;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{ClientConfig, Pem, Result, TlsConfig};
 
-use crate::common::args::{Input, array, bytes, choice, flag, input, milliseconds, must_be_zero, optional_text, text};
+use crate::common::args::{
+    Input, array, bytes, choice, flag, input, milliseconds, must_be_zero, optional_string, string,
+};
 use crate::descriptor::{gocore_etcd_metadata, metadata};
 
 /// Callbacks run on threads of the library. This is the default.
@@ -16,17 +18,17 @@ pub const GOCORE_ETCD_CALLBACKS_THREADS: i32 = 0;
 /// Callbacks run inside gocore_etcd_client_dispatch, on the application's own threads.
 pub const GOCORE_ETCD_CALLBACKS_DISPATCH: i32 = 1;
 
-/// TLS settings: the trusted authorities and the client certificate. Each PEM document is given either as a file or as
-/// text, not both.
+/// TLS settings: the trusted CA certificates and the client certificate. Each PEM document is given either as a file or
+/// as a string, not both.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct gocore_etcd_tls_config {
     /// Set by GOCORE_ETCD_TLS_CONFIG_INIT.
     pub struct_size: usize,
-    /// The file with the trusted authorities. If neither this nor `ca_pem` is set, the system's authorities are used,
-    /// or those of the environment variables SSL_CERT_FILE and SSL_CERT_DIR.
+    /// The file with the trusted CA certificates. If neither this nor `ca_pem` is set, the system's CA certificates are
+    /// used, or those of the environment variables SSL_CERT_FILE and SSL_CERT_DIR.
     pub ca_file: *const c_char,
-    /// The trusted authorities as PEM text.
+    /// The trusted CA certificates as PEM text.
     pub ca_pem: *const c_void,
     /// Its length in bytes.
     pub ca_pem_len: usize,
@@ -58,7 +60,7 @@ pub struct gocore_etcd_client_config {
     /// Set by GOCORE_ETCD_CLIENT_CONFIG_INIT.
     pub struct_size: usize,
     /// The cluster members: "host:port", "http://host:port" or "https://host:port", with an IPv6 address in brackets.
-    /// One text may name several, separated by commas or semicolons.
+    /// One string may name several, separated by commas or semicolons.
     pub endpoints: *const *const c_char,
     /// How many there are; at least one.
     pub endpoints_len: usize,
@@ -68,18 +70,18 @@ pub struct gocore_etcd_client_config {
     pub username: *const c_char,
     /// The user's password. NULL is an empty one. It is copied, wiped from memory with the client, and never printed.
     pub password: *const c_char,
-    /// TLS settings. NULL: no TLS for "http://" endpoints and those without a scheme, the system's authorities for
+    /// TLS settings. NULL: no TLS for "http://" endpoints and those without a scheme, the system's CA certificates for
     /// "https://".
     pub tls: *const gocore_etcd_tls_config,
     /// How long connecting may take in total. 0: 5,000.
     pub dial_timeout_ms: i64,
-    /// How long a request may take, retries included, if the call sets no limit. 0: 8,000.
+    /// How long a request may take, retries included, if the call sets no timeout. 0: 8,000.
     pub request_timeout_ms: i64,
     /// How often the client asks the cluster for its members. 0: never. Values below 100 are refused.
     pub auto_sync_interval_ms: i64,
     /// The interval of pings on a connection in use. 0: 10,000. Values below 5,000 are refused.
     pub keep_alive_interval_ms: i64,
-    /// How long the answer to a ping may take. 0: 3,000. Values below 100 are refused.
+    /// How long the response to a ping may take. 0: 3,000. Values below 100 are refused.
     pub keep_alive_timeout_ms: i64,
     /// Where callbacks run: GOCORE_ETCD_CALLBACKS_THREADS or GOCORE_ETCD_CALLBACKS_DISPATCH.
     pub callbacks: i32,
@@ -91,18 +93,18 @@ pub struct gocore_etcd_client_config {
     pub lazy: i32,
     /// Must be zero.
     pub reserved_2: i32,
-    /// How long closing may take if gocore_etcd_client_close and gocore_etcd_client_finish get no limit. 0: their
+    /// How long closing may take if gocore_etcd_client_close and gocore_etcd_client_finish get no timeout. 0: their
     /// defaults.
     pub close_timeout_ms: i64,
     /// A directory in which the client keeps the last known instances of services and the last known configurations. If
-    /// etcd does not answer a client with `lazy` within half a second, service views, configuration sources and managers
-    /// begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home directory.
-    /// NULL: none.
+    /// etcd does not answer a client with `lazy` within half a second, service views, configuration sources and
+    /// managers begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home
+    /// directory. NULL: none.
     pub cache_dir: *const c_char,
     /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
     /// whenever the client authenticates, so the password can change while the client runs. NULL: none. Since 0.3.
     pub password_file: *const c_char,
-    /// Constant labels of all metrics, which tell the clients of one program apart. NULL: none. Since 0.3.
+    /// Constant labels of all metrics, which distinguish the clients of one program. NULL: none. Since 0.3.
     pub metric_labels: *const gocore_etcd_metadata,
     /// How many there are.
     pub metric_labels_len: usize,
@@ -125,14 +127,14 @@ pub(crate) struct Settings {
 pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -> Result<Settings> {
     let given = input(op, "config", config)?.ok_or_else(|| invalid(op, "config", "must not be NULL"))?;
     let endpoints = array(op, "config.endpoints", given.endpoints, given.endpoints_len)?;
-    let endpoints: Result<Vec<&str>> = endpoints.iter().map(|one| text(op, "config.endpoints", *one)).collect();
+    let endpoints: Result<Vec<&str>> = endpoints.iter().map(|one| string(op, "config.endpoints", *one)).collect();
     let mut config = ClientConfig::new(endpoints?);
-    if let Some(prefix) = optional_text(op, "config.prefix", given.prefix)? {
+    if let Some(prefix) = optional_string(op, "config.prefix", given.prefix)? {
         config = config.prefix(prefix);
     }
-    let password = optional_text(op, "config.password", given.password)?;
-    let password_file = optional_text(op, "config.password_file", given.password_file)?;
-    match (optional_text(op, "config.username", given.username)?, password, password_file) {
+    let password = optional_string(op, "config.password", given.password)?;
+    let password_file = optional_string(op, "config.password_file", given.password_file)?;
+    match (optional_string(op, "config.username", given.username)?, password, password_file) {
         (_, Some(_), Some(_)) => return Err(invalid(op, "config.password_file", "given together with a password")),
         (Some(name), _, Some(file)) => config = config.user_with_password_file(name, file),
         (Some(name), password, None) => config = config.user(name, password.unwrap_or_default()),
@@ -158,7 +160,7 @@ pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -
     let choices = [(GOCORE_ETCD_CALLBACKS_THREADS, false), (GOCORE_ETCD_CALLBACKS_DISPATCH, true)];
     let dispatched = choice(op, "config.callbacks", given.callbacks, &choices)?;
     let config = config.lazy(flag(op, "config.lazy", given.lazy)?);
-    let config = config.cache_dir(optional_text(op, "config.cache_dir", given.cache_dir)?.unwrap_or_default());
+    let config = config.cache_dir(optional_string(op, "config.cache_dir", given.cache_dir)?.unwrap_or_default());
     must_be_zero(op, "config.reserved", given.reserved)?;
     must_be_zero(op, "config.reserved_2", given.reserved_2)?;
     let close_timeout = ms("config.close_timeout_ms", given.close_timeout_ms)?;
@@ -176,7 +178,7 @@ fn read_tls(op: &'static str, given: gocore_etcd_tls_config) -> Result<TlsConfig
     if let Some(key) = pem(op, "config.tls.key", given.key_file, given.key_pem, given.key_pem_len)? {
         tls = tls.key(key);
     }
-    if let Some(name) = optional_text(op, "config.tls.server_name", given.server_name)? {
+    if let Some(name) = optional_string(op, "config.tls.server_name", given.server_name)? {
         tls = tls.server_name(name);
     }
     Ok(tls)
@@ -189,7 +191,7 @@ fn pem(
     pem: *const c_void,
     pem_len: usize,
 ) -> Result<Option<Pem>> {
-    let file = optional_text(op, &format!("{argument}_file"), file)?;
+    let file = optional_string(op, &format!("{argument}_file"), file)?;
     let pem = (!pem.is_null() || pem_len != 0).then(|| bytes(op, format_args!("{argument}_pem"), pem, pem_len));
     match (file, pem.transpose()?) {
         (Some(_), Some(_)) => Err(invalid(op, argument, "given as a file and as PEM text: give one of them")),

@@ -10,7 +10,7 @@ use std::ptr;
 use gocore_etcd_core::{Member, MemberStatus};
 
 use crate::common::args::getter;
-use crate::common::out::{self, Plain, Text};
+use crate::common::out::{self, BorrowedString, Plain};
 
 /// The members of a cluster.
 ///
@@ -20,12 +20,12 @@ pub struct gocore_etcd_member_listing(Vec<Listed>);
 /// A member, with its strings as C needs them.
 struct Listed {
     status: MemberStatus,
-    name: Text,
-    client_urls: Vec<Text>,
-    peer_urls: Vec<Text>,
-    error: Option<Text>,
-    version: Text,
-    alarms: Vec<Text>,
+    name: BorrowedString,
+    client_urls: Vec<BorrowedString>,
+    peer_urls: Vec<BorrowedString>,
+    error: Option<BorrowedString>,
+    version: BorrowedString,
+    alarms: Vec<BorrowedString>,
 }
 
 impl gocore_etcd_member_listing {
@@ -39,12 +39,12 @@ impl gocore_etcd_member_listing {
     }
 
     pub(crate) fn of_status(members: Vec<MemberStatus>) -> Self {
-        let texts = |strings: &[String]| strings.iter().cloned().map(Text::from).collect();
+        let texts = |strings: &[String]| strings.iter().cloned().map(BorrowedString::from).collect();
         let listed = |status: MemberStatus| Listed {
             name: status.member.name.clone().into(),
             client_urls: texts(&status.member.client_urls),
             peer_urls: texts(&status.member.peer_urls),
-            error: status.error.clone().map(Text::from),
+            error: status.error.clone().map(BorrowedString::from),
             version: status.version.clone().into(),
             alarms: texts(&status.alarms),
             status,
@@ -53,7 +53,7 @@ impl gocore_etcd_member_listing {
     }
 }
 
-fn borrowed(text: Option<&Text>) -> *const c_char {
+fn borrowed(text: Option<&BorrowedString>) -> *const c_char {
     text.map_or(ptr::null(), |text| text.borrowed(&Plain::new(ptr::null_mut())))
 }
 

@@ -9,7 +9,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{Limit, renamed};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{bytes, getter, handle, limit, text};
+use crate::common::args::{bytes, getter, handle, limit, string};
 use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -42,7 +42,7 @@ fn prepare(
     timeout_ms: i64,
 ) -> Result<Request<gocore_etcd_raw_response>> {
     let (method, request) =
-        (text(op, "method", method)?.to_owned(), bytes(op, "request", request, request_len)?.to_vec());
+        (string(op, "method", method)?.to_owned(), bytes(op, "request", request, request_len)?.to_vec());
     let (client, timeout) = (client.client.clone(), limit(op, timeout_ms)?.for_request());
     Ok(Box::pin(async move {
         let response = match timeout {
@@ -53,17 +53,17 @@ fn prepare(
     }))
 }
 
-/// Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are protobuf
-/// bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
+/// Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are
+/// protobuf bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
 ///
 /// `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
 /// treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request; the proposals depend on the method.
 ///
-/// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is not
-/// a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED if
-/// etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
+/// not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
+/// if etcd is unavailable; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call(
     client: *mut gocore_etcd_client,
@@ -90,8 +90,8 @@ pub extern "C" fn gocore_etcd_client_raw_call(
 /// The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call_async(

@@ -15,7 +15,7 @@ use std::time::Duration;
 use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Limit, failed, invalid};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
-/// The longest time limit: a year. A longer one is a mistake, or was meant to be -1.
+/// The longest timeout: a year. A longer one is a mistake, or was meant to be -1.
 const MAX_MS: i64 = 365 * 24 * 3600 * 1000;
 
 /// A struct that states a larger size than this was never initialised.
@@ -53,27 +53,27 @@ pub(crate) fn shared_getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&
     getter(handle, zero, read)
 }
 
-/// Text in UTF-8 that ends with NUL.
-pub(crate) fn text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<&'a str> {
-    optional_text(op, argument, text)?.ok_or_else(|| invalid(op, argument, "must not be NULL"))
+/// A UTF-8 string that ends with NUL.
+pub(crate) fn string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<&'a str> {
+    optional_string(op, argument, text)?.ok_or_else(|| invalid(op, argument, "must not be NULL"))
 }
 
-/// As [`text`], but NULL means that there is none.
-pub(crate) fn optional_text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Option<&'a str>> {
+/// As [`string`], but NULL means that there is none.
+pub(crate) fn optional_string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Option<&'a str>> {
     if text.is_null() {
         return Ok(None);
     }
-    // SAFETY: by the conventions it is text that ends with NUL and stays valid during the call.
+    // SAFETY: by the conventions it is a string that ends with NUL and stays valid during the call.
     let text = unsafe { CStr::from_ptr(text) };
-    text.to_str().map(Some).map_err(|error| invalid(op, argument, format!("is no UTF-8: {error}")))
+    text.to_str().map(Some).map_err(|error| invalid(op, argument, format!("is not UTF-8: {error}")))
 }
 
-/// As [`text`], for text in any encoding: bytes that are not UTF-8 are replaced.
-pub(crate) fn lossy_text<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Cow<'a, str>> {
+/// As [`string`], for a string in any encoding: bytes that are not UTF-8 are replaced.
+pub(crate) fn lossy_string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Cow<'a, str>> {
     if text.is_null() {
         return Err(invalid(op, argument, "must not be NULL"));
     }
-    // SAFETY: as in `optional_text`.
+    // SAFETY: as in `optional_string`.
     Ok(unsafe { CStr::from_ptr(text) }.to_string_lossy())
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn array<'a, T>(op: &'static str, argument: impl Display, first: *con
         return Err(refused(op, argument, "is not aligned"));
     }
     if len.checked_mul(size_of::<T>().max(1)).is_none_or(|size| size > isize::MAX as usize) {
-        return Err(refused(op, argument, format!("a length of {len} is more than there is memory")));
+        return Err(refused(op, argument, format!("a length of {len} exceeds the address space")));
     }
     // SAFETY: it is not NULL, is aligned, and has at most `isize::MAX` bytes. By the conventions there are `len`
     // elements, and nobody changes them while the call runs.
@@ -145,7 +145,7 @@ pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *
     }
 }
 
-/// A time limit: 0 is the call's default, -1 is none.
+/// A timeout: 0 is the call's default, -1 is none.
 pub(crate) fn limit(op: &'static str, timeout_ms: i64) -> Result<Limit> {
     match timeout_ms {
         0 => Ok(Limit::Default),
@@ -170,7 +170,7 @@ pub(crate) fn choice<T: Copy>(
     choices: &[(i32, T)],
 ) -> Result<T> {
     let chosen = choices.iter().find(|(known, _)| *known == number);
-    chosen.map(|(_, value)| *value).ok_or_else(|| refused(op, argument, format!("{number} is no value of it")))
+    chosen.map(|(_, value)| *value).ok_or_else(|| refused(op, argument, format!("{number} is not a valid value")))
 }
 
 /// An option that is switched off with 0 and on with 1.

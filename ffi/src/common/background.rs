@@ -58,7 +58,7 @@ impl Drop for Running {
 }
 
 /// How long closing waits for the library's threads. They need a moment, unless a name lookup hangs.
-const THREADS_LIMIT: Duration = Duration::from_secs(1);
+const THREADS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What closing waits for.
 #[derive(Clone, Copy, Debug, Default)]
@@ -88,13 +88,13 @@ impl Background {
         }
     }
 
-    /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads have
-    /// ended, so that tools such as valgrind find none at the end of the program.
+    /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads
+    /// have ended, so that tools such as valgrind find none at the end of the program.
     pub(crate) fn end_threads(&self, limit: Limit) {
         drop(self.running.write().unwrap_or_else(PoisonError::into_inner).take());
         let limit = match limit {
-            Limit::After(limit) => limit.min(THREADS_LIMIT),
-            Limit::Default | Limit::Never => THREADS_LIMIT,
+            Limit::After(limit) => limit.min(THREADS_TIMEOUT),
+            Limit::Default | Limit::Never => THREADS_TIMEOUT,
         };
         wait_for_threads(limit, || RUNNING.get().load(Ordering::Relaxed) == 0 && end_unless_needed());
     }
@@ -111,8 +111,7 @@ impl Background {
 
     /// Blocks until no callback can come any more.
     ///
-    /// # Errors
-    /// DeadlineExceeded if a callback still runs at the limit.
+    /// # Errors DeadlineExceeded if a callback still runs at the timeout.
     pub(crate) fn wait_for_callbacks(&self, op: &'static str, limit: Limit) -> Result<()> {
         let ended = self.all_ended();
         self.wait(op, limit, ended.map(Ok)).map_err(|error| match error.kind() {

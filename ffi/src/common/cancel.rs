@@ -1,8 +1,8 @@
-//! Time limits and cancelling
+//! Timeouts and cancelling
 //!
-//! Every call that blocks has a time limit in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in
-//! the configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call
-//! that it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
+//! Every call that blocks has a timeout in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in the
+//! configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call that
+//! it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::common::entry_point::shielded;
 use crate::common::out;
 use gocore_etcd_core::Result;
 
-/// No time limit. (A limit of 0 is the call's default.)
+/// No timeout. (A timeout of 0 is the call's default.)
 pub const GOCORE_ETCD_WAIT_FOREVER: i64 = -1;
 
 /// Cancels the calls that it was passed to.
@@ -34,7 +34,7 @@ impl Handle for gocore_etcd_cancel_token {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_token {
     let new = shielded("cancel_token.new", || {
-        Ok(out::given(gocore_etcd_cancel_token(ForkGuarded::new(Arc::new(CancelToken::new())))))
+        Ok(out::into_raw(gocore_etcd_cancel_token(ForkGuarded::new(Arc::new(CancelToken::new())))))
     });
     new.unwrap_or(std::ptr::null_mut())
 }

@@ -14,7 +14,7 @@ use crate::common::executor::{self, CallbackExecutor};
 pub(crate) struct ClientShared {
     pub(crate) client: Client,
     pub(crate) background: Arc<Background>,
-    /// The configured time limit for closing. Zero is the default of each call.
+    /// The configured timeout for closing. Zero is the default of each call.
     close_timeout: Duration,
     /// The deadline for closing, once it has begun.
     close_by: Mutex<Option<Until>>,
@@ -34,7 +34,7 @@ impl ClientShared {
 
     /// Sets the deadline for closing, which begins now: after `limit`, or after the client's own limit, or after
     /// `default`.
-    pub(crate) fn closes_by(&self, limit: Limit, default: Duration) -> Until {
+    pub(crate) fn set_close_deadline(&self, limit: Limit, default: Duration) -> Until {
         let limit = match limit {
             Limit::Default if self.close_timeout.is_zero() => default,
             Limit::Default => self.close_timeout,
@@ -47,7 +47,7 @@ impl ClientShared {
     }
 
     /// The deadline that was set when closing began, if it has.
-    pub(crate) fn was_to_close_by(&self) -> Option<Until> {
+    pub(crate) fn close_deadline(&self) -> Option<Until> {
         *self.close_by.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -1,8 +1,8 @@
 //! The start of every C function, and how a blocking one waits.
 //!
-//! A signal handler must not run while its thread holds a lock that the runtime needs. So signals are blocked in [`enter`],
-//! [`shielded`], `shared_getter` and `free_shared`, and allowed again while the thread waits or runs a function of the
-//! application. Functions that take no such lock save the two system calls.
+//! A signal handler must not run while its thread holds a lock that the runtime needs. So signals are blocked in
+//! [`enter`], [`shielded`], `shared_getter` and `free_shared`, and allowed again while the thread waits or runs a
+//! function of the application. Functions that take no such lock save the two system calls.
 
 use std::future::Future;
 
@@ -17,8 +17,8 @@ use crate::common::out::Out;
 
 pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS_OK;
 
-/// For ThreadSanitizer: what a thread does before a call happens before what another does after a later call, or in a later
-/// callback. For example, one has released a lock and the other has acquired it.
+/// For ThreadSanitizer: what a thread does before a call happens before what another does after a later call, or in a
+/// later callback. For example, one has released a lock and the other has acquired it.
 pub(crate) static CALLS: u8 = 0;
 
 /// Runs `work` with signals blocked and catches panics. For functions without a status.
@@ -27,7 +27,8 @@ pub(crate) fn shielded<T>(op: &'static str, work: impl FnOnce() -> Result<T>) ->
     guarded(op, work)
 }
 
-/// Runs `work` with signals blocked and catches panics. `*err` is NULL at first, and receives the error if there is one.
+/// Runs `work` with signals blocked and catches panics. `*err` is NULL at first, and receives the error if there is
+/// one.
 pub(crate) fn enter(
     op: &'static str,
     err: *mut *mut gocore_etcd_error,
@@ -77,8 +78,8 @@ pub(crate) fn wait<T: Send + 'static>(
     Operation::run(runtime, op, limit, cancel, work)
 }
 
-/// If the caller's time limit ended a write, the write may still have been applied.
-pub(crate) fn given_up(error: Error, limit: Limit, key: &str) -> Error {
+/// If the caller's timeout ended a write, the write may still have been applied.
+pub(crate) fn mark_timed_out_write(error: Error, limit: Limit, key: &str) -> Error {
     let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(limit, Limit::After(_));
     or_key(if cut { maybe_applied(error) } else { error }, key)
 }

@@ -108,9 +108,10 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
     getter(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
 }
 
-/// A message for people, with the operation, the kind, the key and the cause. It never contains secrets.
+/// A human-readable message, with the operation, the kind, the key and the cause. It never contains secrets.
 ///
-/// Ownership: UTF-8 text that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since
+/// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_message(error: *const gocore_etcd_error) -> *const c_char {
     getter(error, std::ptr::null(), |error| error.message.as_ptr())
@@ -139,7 +140,7 @@ pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_erro
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_clone(error: *const gocore_etcd_error) -> *mut gocore_etcd_error {
     getter(error, std::ptr::null_mut(), |error| {
-        out::given(gocore_etcd_error { error: error.error.clone(), message: error.message.clone() })
+        out::into_raw(gocore_etcd_error { error: error.error.clone(), message: error.message.clone() })
     })
 }
 
@@ -153,13 +154,14 @@ pub extern "C" fn gocore_etcd_error_free(error: *mut gocore_etcd_error) {
 
 /// The name of a status, such as "deadline exceeded". For an unknown number it is "unknown status".
 ///
-/// Ownership: the text belongs to the library and lives as long as the process. Threads: any. Errors: none. Since 0.1.
+/// Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
+/// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_status_text(status: i32) -> *const c_char {
-    words(status).as_ptr()
+    status_name(status).as_ptr()
 }
 
-fn words(status: i32) -> &'static CStr {
+fn status_name(status: i32) -> &'static CStr {
     match status {
         0 => c"ok",
         1 => c"invalid argument",

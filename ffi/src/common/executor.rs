@@ -45,7 +45,8 @@ impl CallbackExecutor {
         }
     }
 
-    /// As [`push`](Self::push), for the report of a loss, which does not wait for the library's threads to work off a burst.
+    /// As [`push`](Self::push), for the report of a loss, which does not wait for the library's threads to finish a
+    /// burst.
     pub(crate) fn push_urgent(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_urgent(job),

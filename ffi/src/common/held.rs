@@ -1,5 +1,5 @@
-//! What is held until it is released: locks, leaderships, leases, runs of jobs, candidacies, registrations and published
-//! keys.
+//! What is held until it is released: locks, leaderships, leases, runs of jobs, candidacies, registrations and
+//! published keys.
 //!
 //! - `loss`: locks, leaderships and leases can be lost
 //! - `owned`: locks and leaderships have one owner at a time
@@ -18,9 +18,9 @@ use crate::common::args::limit;
 use crate::common::callback::completion::Ready;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::OK;
-use crate::common::entry_point::given_up;
+use crate::common::entry_point::mark_timed_out_write;
 use crate::common::error::gocore_etcd_status;
-use crate::common::request::{AsGiven, Request};
+use crate::common::request::{Request, Unchanged};
 
 /// What calls share with the handle. Only short calls keep it, so that freeing the handle soon releases what is held.
 pub(crate) struct HeldShared<T> {
@@ -38,18 +38,18 @@ pub(crate) fn change(
     change: impl Future<Output = Result<()>> + Send + 'static,
 ) -> Result<gocore_etcd_status> {
     let limit = limit(op, timeout_ms)?;
-    client.wait(op, limit, change).map_err(|error| given_up(error, limit, key))?;
+    client.wait(op, limit, change).map_err(|error| mark_timed_out_write(error, limit, key))?;
     Ok(OK)
 }
 
-/// Work whose beginning runs during the call.
-pub(crate) struct BeginsNow {
+/// A request that is first polled during the call.
+pub(crate) struct EagerRequest {
     /// None if the system provides no thread. The work then begins later.
     runtime: Option<Runtime>,
     work: Request<()>,
 }
 
-impl IntoFuture for BeginsNow {
+impl IntoFuture for EagerRequest {
     type Output = Result<()>;
     type IntoFuture = Request<()>;
 
@@ -68,9 +68,9 @@ pub(crate) fn change_async(
     key: &str,
     limit: Limit,
     change: impl Future<Output = Result<()>> + Send + 'static,
-) -> Ready<ClientShared, BeginsNow, AsGiven<()>> {
+) -> Ready<ClientShared, EagerRequest, Unchanged<()>> {
     // A release continues while the client closes.
-    let work = BeginsNow { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_over(op, change)) };
+    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_over(op, change)) };
     let (owner, limits, key) = (client.clone(), (limit, CancelToken::new()), key.to_owned());
     Ready { owner, limits, key, writes: true, work, make: |(), _| () }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, invalid};
 
-use crate::common::args::{choice, getter, lossy_text};
+use crate::common::args::{choice, getter, lossy_string};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, enter, shielded};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -54,7 +54,7 @@ pub type gocore_etcd_log_callback =
 /// At most 1,024 records are kept for a slow callback. Then the oldest are dropped, and the next record has their
 /// number. A callback that calls the library may receive records about its own calls.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. The callback runs on a thread of the library, also if the clients dispatch their
 /// callbacks. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
 /// callback never runs. Since 0.1.
@@ -83,8 +83,8 @@ pub extern "C" fn gocore_etcd_log_subscribe(
     })
 }
 
-/// Writes a record to this log. Returns whether anybody subscribes to this level, so that the caller can report it
-/// elsewhere if nobody does. For layers on top of this library: the C++ classes use it to report what a handler threw.
+/// Writes a record to this log. Returns whether this level has a subscriber, so that the caller can otherwise report it
+/// elsewhere. For layers on top of this library: the C++ classes use it to report what a handler threw.
 ///
 /// `level`: one of GOCORE_ETCD_LOG_…. `message`: bytes that are not UTF-8 are replaced. If `message` is NULL or `level`
 /// is invalid, nothing is written and the result is false.
@@ -95,7 +95,7 @@ pub extern "C" fn gocore_etcd_log_subscribe(
 pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> bool {
     const TARGET: &str = "gocore_etcd::host";
     let written = shielded("log.write", || {
-        let message = lossy_text("log.write", "message", message)?;
+        let message = lossy_string("log.write", "message", message)?;
         let level = choice("log.write", "level", level, &LEVELS)?;
         match level {
             LogLevel::Error => tracing::error!(target: TARGET, "{message}"),
@@ -118,7 +118,7 @@ pub extern "C" fn gocore_etcd_log_record_level(record: *const gocore_etcd_log_re
 
 /// The part of the library that wrote the record.
 ///
-/// Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_target(record: *const gocore_etcd_log_record) -> *const c_char {
     getter(record, std::ptr::null(), |record| record.target.as_ptr())
@@ -126,7 +126,7 @@ pub extern "C" fn gocore_etcd_log_record_target(record: *const gocore_etcd_log_r
 
 /// The message: a sentence, followed by its details as "name=value".
 ///
-/// Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_message(record: *const gocore_etcd_log_record) -> *const c_char {
     getter(record, std::ptr::null(), |record| record.message.as_ptr())

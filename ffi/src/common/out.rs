@@ -1,4 +1,4 @@
-//! Passes results to C, and frees them when C gives them back.
+//! Passes results to C, and frees them.
 
 use std::ffi::{CString, c_char};
 use std::ptr;
@@ -29,22 +29,23 @@ impl<T> Out<T> {
     /// Passes ownership of the value to C.
     pub(crate) fn give(self, value: T) {
         // SAFETY: as in `optional`. The memory stays valid during the call.
-        unsafe { self.0.write(given(value)) };
+        unsafe { self.0.write(into_raw(value)) };
     }
 }
 
 impl Out<c_char> {
-    /// Passes ownership of a text to C, which frees it with gocore_etcd_string_free.
-    pub(crate) fn give_text(self, text: CString) {
+    /// Passes ownership of a string to C, which frees it with gocore_etcd_string_free.
+    pub(crate) fn give_string(self, text: CString) {
         // SAFETY: as in `give`.
         unsafe { self.0.write(text.into_raw()) };
     }
 }
 
-/// UTF-8 text that C borrows. It ends with NUL and may also contain NUL, because other programs can write any text.
-pub(crate) struct Text(Vec<u8>);
+/// A UTF-8 string that C borrows. It ends with NUL and may also contain NUL, because other programs can write any
+/// string.
+pub(crate) struct BorrowedString(Vec<u8>);
 
-impl From<String> for Text {
+impl From<String> for BorrowedString {
     fn from(text: String) -> Self {
         let mut bytes = text.into_bytes();
         bytes.reserve_exact(1);
@@ -53,12 +54,12 @@ impl From<String> for Text {
     }
 }
 
-impl Text {
+impl BorrowedString {
     pub(crate) fn as_bytes(&self) -> &[u8] {
         &self.0[..self.0.len() - 1]
     }
 
-    /// The text. `*len` receives its length.
+    /// The string. `*len` receives its length.
     pub(crate) fn borrowed(&self, len: &Plain<usize>) -> *const c_char {
         len.put(self.as_bytes().len());
         self.0.as_ptr().cast()
@@ -84,7 +85,7 @@ impl<T: Default> Plain<T> {
 }
 
 /// A new handle, which C must free.
-pub(crate) fn given<T>(value: T) -> *mut T {
+pub(crate) fn into_raw<T>(value: T) -> *mut T {
     Box::into_raw(Box::new(value))
 }
 
@@ -108,10 +109,10 @@ pub(crate) fn free_shared<T>(value: *mut T) {
     free(value);
 }
 
-/// Frees what `Out::give_text` passed to C.
-pub(crate) fn free_text(text: *mut c_char) {
+/// Frees what `Out::give_string` passed to C.
+pub(crate) fn free_string(text: *mut c_char) {
     if !text.is_null() {
-        // SAFETY: by the header's conventions it came from `give_text`, and is freed once.
+        // SAFETY: by the header's conventions it came from `give_string`, and is freed once.
         drop(unsafe { CString::from_raw(text) });
     }
 }
@@ -123,6 +124,6 @@ pub(crate) fn borrowed_bytes(bytes: &[u8], len: *mut usize) -> *const u8 {
 }
 
 /// Rounds up, so that only a duration of zero becomes 0.
-pub(crate) fn whole_milliseconds(duration: Duration) -> i64 {
+pub(crate) fn ceil_milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(i64::MAX)
 }

@@ -9,19 +9,19 @@ use gocore_etcd_core::{ErrorKind, Result};
 use crate::common::callback::completion::Ready;
 use crate::common::client_shared::ClientShared;
 
-/// A request whose arguments are checked, ready to be sent. It ends itself at its time limit and then knows whether it
+/// A request whose arguments are checked, ready to be sent. It enforces its timeout itself and then knows whether it
 /// may have been applied. Boxed at once, because every move of a large future copies it.
 pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// For calls whose result the callback receives unchanged.
-pub(crate) type AsGiven<T> = fn(T, Arc<ClientShared>) -> T;
+pub(crate) type Unchanged<T> = fn(T, Arc<ClientShared>) -> T;
 
-/// A request for a call that does not block. The request has its own time limit, and its errors name the key.
+/// A request for a call that does not block. The request has its own timeout, and its errors name the key.
 pub(crate) fn ready<T>(
     op: &'static str,
     client: Arc<ClientShared>,
     work: Request<T>,
-) -> Result<Ready<ClientShared, Request<T>, AsGiven<T>>> {
+) -> Result<Ready<ClientShared, Request<T>, Unchanged<T>>> {
     if client.closing.is_cancelled() {
         return Err(failed(ErrorKind::Closed, op, "the client is closed"));
     }

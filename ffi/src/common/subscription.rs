@@ -14,8 +14,8 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::{self, Events};
 use crate::common::out;
 
-/// Gives `user_data` back, so that the application can free it. It runs exactly once: after the last callback has
-/// returned, or before a function returns that failed to start. May be NULL if there is nothing to free.
+/// Lets the application free `user_data`. It runs exactly once: after the last callback has returned, or before a
+/// function returns that failed to start. May be NULL if there is nothing to free.
 pub type gocore_etcd_user_free = Option<extern "C" fn(user_data: *mut c_void)>;
 
 /// Receives the result of a call that does not block and returns nothing but success. With GOCORE_ETCD_STATUS_OK `err`
@@ -64,9 +64,9 @@ impl Drop for gocore_etcd_subscription {
 }
 
 /// For a subscription to who leads (gocore_etcd_election_observe, gocore_etcd_leadership_observe): whether it receives
-/// changes as they happen. False before the first answer, and while etcd is unavailable or denies access; somebody else
-/// may lead by then. Changes that the callback has not received yet do not matter. False for every other subscription,
-/// and for one that has ended.
+/// changes as they happen. False before the first answer, and while etcd is unavailable or denies access; another
+/// client may lead by then. Changes that the callback has not received yet do not matter. False for every other
+/// subscription, and for one that has ended.
 ///
 /// Ownership: borrows `subscription`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
 /// forked child. Since 0.2.
@@ -98,11 +98,11 @@ pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd
     drop(cancelled);
 }
 
-/// Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may run
-/// before the application has stored the subscription, whose handle must still be freed.
+/// Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may
+/// run before the application has stored the subscription, whose handle must still be freed.
 ///
-/// Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the callback
-/// of a candidacy. Of a candidacy, only the callbacks end.
+/// Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the
+/// callback of a candidacy. Of a candidacy, only the callbacks end.
 ///
 /// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
@@ -136,8 +136,8 @@ pub extern "C" fn gocore_etcd_subscription_cancel_wait(
 
 /// Ends a subscription as gocore_etcd_subscription_cancel does, and frees its handle. NULL is allowed.
 ///
-/// Ownership: takes `subscription`; `user_data` is given back once no callback runs. Threads: any, also inside its own
-/// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+/// Ownership: takes `subscription`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
+/// never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_free(subscription: *mut gocore_etcd_subscription) {
     out::free_shared(subscription);

@@ -15,7 +15,8 @@ const VERSION: &CStr = match CStr::from_bytes_with_nul(concat!(env!("CARGO_PKG_V
 
 /// The version of the library that is loaded, such as "0.1.0".
 ///
-/// Ownership: the text belongs to the library and lives as long as the process. Threads: any. Errors: none. Since 0.1.
+/// Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
+/// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_version() -> *const c_char {
     VERSION.as_ptr()

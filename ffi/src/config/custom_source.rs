@@ -1,11 +1,12 @@
 //! Configuration documents: sources of your own
 //!
-//! A source whose document the program itself loads, for example from a secret store or over HTTP. It can be the base or
-//! an overlay of a manager, and works with all functions for sources. It has no revisions.
+//! A source whose document the program itself loads, for example from a secret store or over HTTP. It can be the base
+//! or an overlay of a manager, and works with all functions for sources. It has no revisions.
 //!
 //! Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
-//! the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return UNAVAILABLE
-//! if the store cannot be reached: a manager then goes on without the overlay, or with its last known values.
+//! the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
+//! UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
+//! values.
 
 use std::ffi::{CStr, c_char, c_void};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use gocore_etcd_core::bridge::{Runtime, invalid};
 use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, SourceRequest};
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-use crate::common::args::{Handle, Input, input, milliseconds, optional_text, shared_getter};
+use crate::common::args::{Handle, Input, input, milliseconds, optional_string, shared_getter};
 use crate::common::background::Background;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -66,7 +67,7 @@ unsafe impl Input for gocore_etcd_config_custom_source {
 
 /// Opens a source of your own. `*source` is the source. Calls no callback yet.
 ///
-/// Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is given back by
+/// Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is freed by
 /// `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
 #[unsafe(no_mangle)]
@@ -86,7 +87,7 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
         let load = given.load.ok_or_else(|| invalid(op, "custom.load", "must not be NULL"))?;
         let save = given.save;
         let (source, requests) = CustomSource::new(CustomSourceOptions {
-            name: optional_text(op, "custom.name", given.name)?.unwrap_or("custom").to_owned(),
+            name: optional_string(op, "custom.name", given.name)?.unwrap_or("custom").to_owned(),
             is_writable: save.is_some(),
             timeout: milliseconds(op, "custom.request_timeout_ms", given.request_timeout_ms)?,
             poll_interval: milliseconds(op, "custom.poll_interval_ms", given.poll_interval_ms)?,

@@ -1,9 +1,9 @@
 //! Configuration documents: history
 //!
-//! A source in etcd with the option `history` records a version with each save that changes something: the time, the user,
-//! the host, and a copy of the stored bytes, in the same revision. What programs without the option have written in between
-//! is recorded by the next such save, as changed by others. A user who may not write the history saves without it, and a
-//! warning names the missing permission. The functions here work with any source in etcd.
+//! A source in etcd with the option `history` records a version with each save that changes something: the time, the
+//! user, the host, and a copy of the stored bytes, in the same revision. What programs without the option have written
+//! in between is recorded by the next such save, as changed by others. A user who may not write the history saves
+//! without it, and a warning names the missing permission. The functions here work with any source in etcd.
 
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use gocore_etcd_core::{Document, EtcdSource, Result, Source};
 use crate::common::args::{handle, limit};
 use crate::common::background::Background;
 use crate::common::callback::completion::{Ready, begin};
-use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, Plain};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
@@ -36,7 +36,7 @@ pub type gocore_etcd_config_history_callback = Option<
     ),
 >;
 
-/// A call on a source in etcd, which ends its requests itself.
+/// A call on a source in etcd, which enforces the timeout itself.
 struct Call<W> {
     background: Arc<Background>,
     key: String,
@@ -57,7 +57,7 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
 
     fn wait(self, op: &'static str, writes: bool) -> Result<T> {
         let result = self.background.wait(op, Limit::Never, self.work);
-        result.map_err(|error| if writes { given_up(error, Limit::Never, &self.key) } else { error })
+        result.map_err(|error| if writes { mark_timed_out_write(error, Limit::Never, &self.key) } else { error })
     }
 
     fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, Make<T, H>> {
@@ -107,8 +107,8 @@ pub extern "C" fn gocore_etcd_config_source_history(
 /// `timeout_ms`: 0 is the client's request timeout for each request. Cost: two requests for a version.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
-/// INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged or
-/// has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+/// INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged
+/// or has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
 /// PERMISSION_DENIED; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_load_version(
@@ -123,23 +123,23 @@ pub extern "C" fn gocore_etcd_config_source_load_version(
         let out = Out::new(op, "json", json)?;
         let call =
             Call::new(op, source, timeout_ms, |source| async move { source.load_version(chosen(version)).await })?;
-        out.give_text(crate::config::source::json(&call.wait(op, false)?));
+        out.give_string(crate::config::source::json(&call.wait(op, false)?));
         Ok(OK)
     })
 }
 
-/// Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change. It
-/// is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
+/// Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change.
+/// It is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
 /// (which may be NULL) is the revision of the save.
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request. Cost: four requests for a
 /// version.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is
-/// unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if somebody else saves during the call, or
-/// the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
-/// unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED; CLOSED.
-/// Since 0.3.
+/// unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if another client saves during the call,
+/// or the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+/// unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED;
+/// CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_rollback(
     source: *mut gocore_etcd_config_source,
@@ -158,8 +158,8 @@ pub extern "C" fn gocore_etcd_config_source_rollback(
     })
 }
 
-/// Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd itself
-/// keeps deleted values until its next compaction.
+/// Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd
+/// itself keeps deleted values until its next compaction.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request.
 ///
@@ -181,13 +181,13 @@ pub extern "C" fn gocore_etcd_config_source_forget_history(
 /// As gocore_etcd_config_source_history, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_history. At the time limit the callback
-/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+/// The other parameters are those of gocore_etcd_config_source_history. At the timeout the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
-/// Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is freed
+/// by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never
+/// waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After
+/// an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_history_async(
     source: *mut gocore_etcd_config_source,
@@ -206,13 +206,13 @@ pub extern "C" fn gocore_etcd_config_source_history_async(
 /// As gocore_etcd_config_source_load_version, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_load_version. At the time limit the callback
-/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+/// The other parameters are those of gocore_etcd_config_source_load_version. At the timeout the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
 /// Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+/// never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_load_version_async(
     source: *mut gocore_etcd_config_source,
@@ -233,13 +233,13 @@ pub extern "C" fn gocore_etcd_config_source_load_version_async(
 /// As gocore_etcd_config_source_rollback, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_rollback. At the time limit the callback
-/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+/// The other parameters are those of gocore_etcd_config_source_rollback. At the timeout the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
-/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
+/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+/// Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_rollback_async(
     source: *mut gocore_etcd_config_source,
@@ -260,13 +260,13 @@ pub extern "C" fn gocore_etcd_config_source_rollback_async(
 /// As gocore_etcd_config_source_forget_history, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_forget_history. At the time limit the callback
-/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+/// The other parameters are those of gocore_etcd_config_source_forget_history. At the timeout the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
-/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
+/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+/// Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_forget_history_async(
     source: *mut gocore_etcd_config_source,

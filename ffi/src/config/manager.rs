@@ -2,10 +2,10 @@
 //!
 //! The configuration of a program. By default it is stored in a YAML file; it can also be stored in etcd, and overlays
 //! can be merged on top of this base. Each setting has its value from the first of these that contains one: overrides,
-//! flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
-//! sources.
+//! flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON strings, as
+//! for sources.
 //!
-//! A configuration that cannot be read, or that the program's validator refuses, never replaces the one in force.
+//! A configuration that cannot be read, or that the program's validator refuses, never replaces the active one.
 //!
 //! If sources of a manager are in etcd, its callbacks run where those of the first such source's client run, and end
 //! when that client is closed. Without any client they run on threads of the library.
@@ -58,11 +58,11 @@ pub struct gocore_etcd_config_manager_settings {
     pub overlays: *const *const gocore_etcd_config_source,
     /// How many there are.
     pub overlays_len: usize,
-    /// The defaults, as JSON text. They apply to settings that have no other value, and are saved if nothing is stored
-    /// yet. Only settings with a default can be changed by environment variables. NULL: none.
+    /// The defaults, as a JSON string. They apply to settings that have no other value, and are saved if nothing is
+    /// stored yet. Only settings with a default can be changed by environment variables. NULL: none.
     pub defaults: *const c_char,
-    /// Values that take precedence over all others, such as those of command-line options, as JSON text. They are never
-    /// written. NULL: none.
+    /// Values that take precedence over all others, such as those of command-line options, as a JSON string. They are
+    /// never written. NULL: none.
     pub overrides: *const c_char,
     /// 1: use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing". An empty
     /// variable counts as unset. Lists and maps are written in YAML: [a, b]. Each read reads the variables again. 0:
@@ -70,19 +70,20 @@ pub struct gocore_etcd_config_manager_settings {
     pub environment: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// Uses environment variables whose names start with this text instead of the name, for example if Kubernetes has a
-    /// service with the name of the configuration, for which it sets variables such as BILLING_PORT. NULL: the name.
+    /// Uses environment variables whose names start with this string instead of the name, for example if Kubernetes has
+    /// a service with the name of the configuration, for which it sets variables such as BILLING_PORT. NULL: the name.
     pub environment_prefix: *const c_char,
     /// 0: the defaults are saved if nothing is stored yet. -1: they are not.
     pub save_defaults: i32,
     /// Must be zero.
     pub reserved_2: i32,
     /// 1: the defaults count as a type. A value of another kind than its default, such as "80a" for 80, is refused, and
-    /// writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
-    /// a number is refused, and a warning names other values of another kind.
+    /// writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string
+    /// or a number is refused, and a warning names other values of another kind.
     pub strict: i32,
-    /// 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted last.
-    /// That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the read fails.
+    /// 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted
+    /// last. That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the
+    /// read fails.
     pub start_with_last_accepted: i32,
 }
 
@@ -91,8 +92,8 @@ unsafe impl Input for gocore_etcd_config_manager_settings {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
-/// Decides whether a configuration may be put in force. To refuse one, it returns false and writes the reason to `why`:
-/// text that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.
+/// Decides whether a configuration may be applied. To refuse one, it returns false and writes the reason to `why`: a
+/// string that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.
 ///
 /// It runs on the thread that reads or writes the configuration. For the watch and for calls that do not block, it runs
 /// where callbacks run. So it may run on several threads at once. If a call is in flight, it may also run after the
@@ -121,14 +122,14 @@ impl Drop for gocore_etcd_config_manager {
     }
 }
 
-/// Creates a manager with these `settings`. At first the defaults are in force. Reads and sends nothing yet.
+/// Creates a manager with these `settings`. At first the defaults are active. Reads and sends nothing yet.
 ///
 /// `validate` may be NULL: then every configuration that can be read is accepted.
 ///
 /// Ownership: the caller frees `*manager` and `*err`; `settings` are only read during the call, and their sources may
-/// be freed after it; `user_data` is given back by `user_free` after the last call of `validate`, once the manager is
-/// freed, or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if
-/// the system provides no thread. Since 0.2.
+/// be freed after it; `user_data` is freed by `user_free` after the last call of `validate`, once the manager is freed,
+/// or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
+/// system provides no thread. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_new(
     settings: *const gocore_etcd_config_manager_settings,
@@ -158,7 +159,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
     })
 }
 
-/// Reads the configuration from all sources and puts it in force. gocore_etcd_config_manager_get returns it.
+/// Reads the configuration from all sources and applies it. gocore_etcd_config_manager_get returns it.
 ///
 /// If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
 /// defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
@@ -168,7 +169,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
 /// INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
 /// place, or if the validator refuses the configuration; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached;
-/// PERMISSION_DENIED; CLOSED. After an error the configuration in force stays. Since 0.2.
+/// PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_read(
     manager: *mut gocore_etcd_config_manager,
@@ -183,20 +184,20 @@ pub extern "C" fn gocore_etcd_config_manager_read(
     })
 }
 
-/// Validates a configuration, stores it in the base and puts it in force.
+/// Validates a configuration, stores it in the base and applies it.
 ///
 /// `json` is the whole configuration: the result of gocore_etcd_config_manager_get with changes. Only the values that
-/// differ from the configuration in force are stored, in the newest document of the base, so what others have changed
-/// since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and overlays
-/// still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
+/// differ from the active configuration are stored, in the newest document of the base, so what others have changed
+/// since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and
+/// overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
-/// if it differs, for the configuration that results from all sources. Errors: CONFLICT if somebody else has changed the
-/// same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator
-/// refuses the configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
+/// if it differs, for the configuration that results from all sources. Errors: CONFLICT if another client has changed
+/// the same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator refuses the
+/// configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
 /// RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached:
 /// gocore_etcd_error_maybe_applied says whether it may be stored nevertheless; PERMISSION_DENIED; CLOSED. After an
-/// error the configuration in force stays. Since 0.2.
+/// error the active configuration stays. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_write(
     manager: *mut gocore_etcd_config_manager,
@@ -216,15 +217,16 @@ pub extern "C" fn gocore_etcd_config_manager_write(
 /// The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns.
 pub struct gocore_etcd_config_draft(pub(crate) Option<Result<Document>>);
 
-/// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends and
-/// changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
+/// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends
+/// and changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
 pub type gocore_etcd_config_update_callback =
     Option<extern "C" fn(user_data: *mut c_void, json: *const c_char, draft: *mut gocore_etcd_config_draft)>;
 
-/// Sets the new configuration, as JSON text. The last call counts. The update returns the error if it is no JSON object.
+/// Sets the new configuration, as a JSON string. The last call counts. The update returns the error if it is not a JSON
+/// object.
 ///
-/// Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is ignored.
-/// Since 0.2.
+/// Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is
+/// ignored. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
@@ -248,8 +250,8 @@ fn received<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_e
 }
 
 /// Changes the newest configuration: reads it, lets `change` change it, and stores the result as
-/// gocore_etcd_config_manager_write does. If somebody else has changed one of the same values meanwhile, it starts again,
-/// so `change` may run several times.
+/// gocore_etcd_config_manager_write does. If another client has changed one of the same values meanwhile, it starts
+/// again, so `change` may run several times.
 ///
 /// `timeout_ms`: as for gocore_etcd_config_manager_read.
 ///
@@ -272,7 +274,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     })
 }
 
-/// For how many milliseconds there may have been a newer configuration than the one in force: 0 while all sources are
+/// For how many milliseconds there may have been a newer configuration than the active one: 0 while all sources are
 /// watched and can be read, -1 before the base was read.
 ///
 /// Ownership: borrows `manager`. Threads: any; never waits. Errors: none; 0 if `manager` is NULL, -1 in a forked child.
@@ -285,7 +287,7 @@ pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_con
     })
 }
 
-/// The configuration in force, as JSON text. Before the first read, the defaults.
+/// The active configuration, as a JSON string. Before the first read, the defaults.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `manager` is NULL. Threads: any; never
 /// waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -300,14 +302,14 @@ pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_con
 /// Reads the configuration as gocore_etcd_config_manager_read does, and then watches all its sources until
 /// gocore_etcd_config_manager_stop_watch. No change between the two is missed. A second call starts the watch again.
 ///
-/// When the base is deleted, its last values stay in force. When an overlay is deleted, its values no longer apply.
-/// `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits until
-/// the base can be reached.
+/// When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
+/// `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits
+/// until the base can be reached.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, which from then
 /// on also runs where callbacks run. Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be
-/// watched. If the base cannot be reached, which is a retryable error, its sources are watched all the same, and the
-/// stored configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
+/// watched. If the base cannot be reached, which is a retryable error, its sources are watched anyway, and the stored
+/// configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_start_watch(
     manager: *mut gocore_etcd_config_manager,
@@ -349,9 +351,9 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
     })
 }
 
-/// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
+/// Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a watched
 /// source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
-/// in force. NULL otherwise.
+/// active. NULL otherwise.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
 /// waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -361,7 +363,7 @@ pub extern "C" fn gocore_etcd_config_manager_last_error(
 ) -> *mut gocore_etcd_error {
     shared_getter(manager, ptr::null_mut(), |manager| {
         let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.managed.engine.last_error());
-        error.map_or(ptr::null_mut(), |error| out::given(error.into()))
+        error.map_or(ptr::null_mut(), |error| out::into_raw(error.into()))
     })
 }
 

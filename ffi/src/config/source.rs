@@ -2,8 +2,8 @@
 //!
 //! A source stores one configuration document: in etcd, where every value has a key of its own, or in a YAML file.
 //!
-//! Documents are JSON objects, as text. Types are kept: 1 is an integer and 1.0 is not. Infinities and NaN, which JSON
-//! lacks, are written as {"$float": "inf"}, {"$float": "-inf"} and {"$float": "nan"}. In etcd, names are stored in
+//! Documents are JSON objects in strings. Types are kept: 1 is an integer and 1.0 is not. Infinities and NaN, which
+//! JSON lacks, are written as {"$float": "inf"}, {"$float": "-inf"} and {"$float": "nan"}. In etcd, names are stored in
 //! lower case.
 //!
 //! Programs that use the Go package go-core/etcd read and write the same configurations.
@@ -20,9 +20,9 @@ use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_text, text};
+use crate::common::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_string, string};
 use crate::common::background::Background;
-use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out, Plain};
@@ -43,7 +43,8 @@ pub struct gocore_etcd_config_source_options {
     pub history: i32,
     /// Must be zero.
     pub reserved_2: i32,
-    /// How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else 100.
+    /// How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else
+    /// 100.
     pub history_max_versions: i64,
     /// How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
     /// version was recorded with, or else 8 MiB.
@@ -123,7 +124,7 @@ impl SourceShared {
         self.background.wait(op, limit, async move { source.load().await })
     }
 
-    /// The source in etcd for one call, which ends its requests itself.
+    /// The source in etcd for one call, which enforces the timeout itself.
     pub(crate) fn in_etcd(&self, op: &'static str, limit: Limit) -> Result<EtcdSource> {
         match (&self.location, limit.for_request()) {
             (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
@@ -133,7 +134,7 @@ impl SourceShared {
         }
     }
 
-    /// The source for one call, and the time limit for waiting. A source in etcd ends its requests itself and then
+    /// The source for one call, and the timeout for waiting. A source in etcd enforces the timeout itself and then
     /// knows whether they may have been applied.
     pub(crate) fn with_limit(&self, limit: Limit) -> (Box<dyn Source>, Limit) {
         match (&self.location, limit.for_request()) {
@@ -144,12 +145,12 @@ impl SourceShared {
     }
 }
 
-/// Parses a document that C passes as JSON text.
+/// Parses a document that C passes as a JSON string.
 pub(crate) fn document(op: &'static str, argument: &str, json: *const c_char) -> Result<Document> {
-    Document::from_json(text(op, argument, json)?).map_err(|error| unreadable(op, argument, &error))
+    Document::from_json(string(op, argument, json)?).map_err(|error| unreadable(op, argument, &error))
 }
 
-/// A document as text for C. Cannot fail: JSON writes NUL as \u0000.
+/// A document as a string for C. Cannot fail: JSON writes NUL as \u0000.
 pub(crate) fn json(document: &Document) -> CString {
     CString::new(document.to_json()).unwrap_or_default()
 }
@@ -169,9 +170,9 @@ impl SaveOptions {
             0 => None,
             -1 => Some(0),
             revision if revision > 0 => Some(revision),
-            revision => return Err(invalid(op, "options.if_revision", format!("{revision} is no revision"))),
+            revision => return Err(invalid(op, "options.if_revision", format!("{revision} is not a revision"))),
         };
-        let message = optional_text(op, "options.message", options.message)?.unwrap_or_default().to_owned();
+        let message = optional_string(op, "options.message", options.message)?.unwrap_or_default().to_owned();
         Ok(Self { if_revision, message })
     }
 }
@@ -183,7 +184,7 @@ pub(crate) struct Save {
 }
 
 impl Save {
-    /// Also returns the time limit for waiting.
+    /// Also returns the timeout for waiting.
     pub(crate) fn new(
         op: &'static str,
         source: &SourceShared,
@@ -245,7 +246,7 @@ pub extern "C" fn gocore_etcd_config_source_open(
     enter(op, err, || {
         let out = Out::new(op, "source", source)?;
         let client = handle(op, "client", client)?;
-        let name = text(op, "name", name)?;
+        let name = string(op, "name", name)?;
         let mut given = ConfigSourceOptions::default();
         let mut history = None;
         if let Some(options) = input(op, "options", options)? {
@@ -284,7 +285,7 @@ pub extern "C" fn gocore_etcd_config_source_open_file(
     let op = "config.file";
     enter(op, err, || {
         let out = Out::new(op, "source", source)?;
-        let location = Location::File(FileSource::new(text(op, "path", path)?, text(op, "name", name)?)?);
+        let location = Location::File(FileSource::new(string(op, "path", path)?, string(op, "name", name)?)?);
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
         out.give(gocore_etcd_config_source::new(location, background));
         Ok(OK)
@@ -317,7 +318,7 @@ pub extern "C" fn gocore_etcd_config_source_load(
         let (revision, out) = (Plain::new(revision), Out::new(op, "json", json)?);
         let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         revision.put(document.revision());
-        out.give_text(self::json(&document));
+        out.give_string(self::json(&document));
         Ok(OK)
     })
 }
@@ -328,8 +329,8 @@ pub extern "C" fn gocore_etcd_config_source_load(
 ///
 /// `timeout_ms` and cost: as for gocore_etcd_config_source_load.
 ///
-/// Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors: those of
-/// gocore_etcd_config_source_load. Since 0.3.
+/// Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
+/// those of gocore_etcd_config_source_load. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_warnings(
     source: *mut gocore_etcd_config_source,
@@ -342,7 +343,7 @@ pub extern "C" fn gocore_etcd_config_source_warnings(
         let out = Out::new(op, "warnings", warnings)?;
         let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         let lines = document.warnings().iter().map(|warning| warning.replace(['\0', '\n'], " ") + "\n");
-        out.give_text(CString::new(lines.collect::<String>()).unwrap_or_default());
+        out.give_string(CString::new(lines.collect::<String>()).unwrap_or_default());
         Ok(OK)
     })
 }
@@ -376,13 +377,13 @@ pub extern "C" fn gocore_etcd_config_source_save(
         let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
         let key = save.key();
         let saved = source.background.wait(op, limit, save.of(document));
-        out.put(saved.map_err(|error| given_up(error, limit, &key))?);
+        out.put(saved.map_err(|error| mark_timed_out_write(error, limit, &key))?);
         Ok(OK)
     })
 }
 
-/// Loads the document of `other`, and saves it in `source`. Unlike JSON text, this keeps how the values were written:
-/// 1.10 stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+/// Loads the document of `other`, and saves it in `source`. Unlike JSON, this keeps how the values were written: 1.10
+/// stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
 ///
 /// The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
 ///
@@ -405,7 +406,7 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
         let document = other.load(op, timeout_ms)?;
         let key = save.key();
         let saved = source.background.wait(op, save_limit, save.of(document));
-        out.put(saved.map_err(|error| given_up(error, save_limit, &key))?);
+        out.put(saved.map_err(|error| mark_timed_out_write(error, save_limit, &key))?);
         Ok(OK)
     })
 }

@@ -1,6 +1,7 @@
 //! Configuration documents: versions
 //!
-//! The list that gocore_etcd_config_source_history returns. It is a plain value: it belongs to no source and outlives it.
+//! The list that gocore_etcd_config_source_history returns. It is a plain value: it belongs to no source and outlives
+//! it.
 
 use std::ffi::{CString, c_char};
 use std::ptr;
@@ -108,8 +109,8 @@ pub extern "C" fn gocore_etcd_config_history_by_others(
 
 /// The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
 ///
-/// Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
-/// Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+/// any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_user(
     history: *const gocore_etcd_config_history,
@@ -120,8 +121,8 @@ pub extern "C" fn gocore_etcd_config_history_user(
 
 /// The host that saved the version at `index`. "" for changes by others.
 ///
-/// Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
-/// Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+/// any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_host(
     history: *const gocore_etcd_config_history,
@@ -130,11 +131,11 @@ pub extern "C" fn gocore_etcd_config_history_host(
     text(history, index, |entry| &entry.host)
 }
 
-/// What was done at `index`, for people, such as "save" or "rollback to version 3". "damaged" for an entry that
-/// cannot be read.
+/// What was done at `index`, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an
+/// entry that cannot be read.
 ///
-/// Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
-/// Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+/// any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_action(
     history: *const gocore_etcd_config_history,
@@ -145,8 +146,8 @@ pub extern "C" fn gocore_etcd_config_history_action(
 
 /// The message of the save at `index`; may be "".
 ///
-/// Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
-/// Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+/// any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_message(
     history: *const gocore_etcd_config_history,

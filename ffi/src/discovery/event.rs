@@ -117,7 +117,7 @@ pub extern "C" fn gocore_etcd_service_event_problem(
 pub extern "C" fn gocore_etcd_service_event_clone(
     event: *const gocore_etcd_service_event,
 ) -> *mut gocore_etcd_service_event {
-    getter(event, ptr::null_mut(), |event| out::given(gocore_etcd_service_event(event.0.clone())))
+    getter(event, ptr::null_mut(), |event| out::into_raw(gocore_etcd_service_event(event.0.clone())))
 }
 
 /// Frees an event from gocore_etcd_service_event_clone. Events that a callback borrows must not be freed. NULL is

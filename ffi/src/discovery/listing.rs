@@ -10,7 +10,7 @@ use gocore_etcd_core::{Descriptor, Instances};
 
 use crate::common::args::getter;
 use crate::common::error::gocore_etcd_error;
-use crate::common::out::{self, Plain, Text};
+use crate::common::out::{self, BorrowedString, Plain};
 use crate::descriptor::gocore_etcd_instance;
 
 /// The instances of a service, sorted by id.
@@ -25,7 +25,7 @@ struct Found {
     instances: Vec<gocore_etcd_instance>,
     revision: i64,
     /// The entries that could not be read, with their keys.
-    problems: Vec<(Text, gocore_etcd_error)>,
+    problems: Vec<(BorrowedString, gocore_etcd_error)>,
 }
 
 impl From<Instances> for gocore_etcd_instance_listing {
@@ -97,8 +97,8 @@ pub extern "C" fn gocore_etcd_instance_listing_problem(
 /// The key of the entry at `index` of those that could not be read, or NULL beyond the last. `*len` (which may be NULL)
 /// is its length. Bytes that are not UTF-8 are replaced.
 ///
-/// Ownership: text that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since
-/// 0.1.
+/// Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
+/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_problem_key(
     listing: *const gocore_etcd_instance_listing,
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem_key(
 pub extern "C" fn gocore_etcd_instance_listing_clone(
     listing: *const gocore_etcd_instance_listing,
 ) -> *mut gocore_etcd_instance_listing {
-    getter(listing, ptr::null_mut(), |listing| out::given(gocore_etcd_instance_listing(listing.0.clone())))
+    getter(listing, ptr::null_mut(), |listing| out::into_raw(gocore_etcd_instance_listing(listing.0.clone())))
 }
 
 /// Frees a listing and its instances. Listings that a callback borrows must not be freed. NULL is allowed.
@@ -134,7 +134,7 @@ pub extern "C" fn gocore_etcd_instance_listing_free(listing: *mut gocore_etcd_in
 /// The names of services, sorted.
 ///
 /// Ownership: freed with gocore_etcd_service_listing_free. Threads: any number may read it at once.
-pub struct gocore_etcd_service_listing(Vec<Text>);
+pub struct gocore_etcd_service_listing(Vec<BorrowedString>);
 
 impl From<Vec<String>> for gocore_etcd_service_listing {
     fn from(names: Vec<String>) -> Self {
@@ -152,8 +152,8 @@ pub extern "C" fn gocore_etcd_service_listing_len(listing: *const gocore_etcd_se
 
 /// The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: UTF-8 text that lives as long as `listing`. It ends with NUL, and contains further NULs only if another
-/// program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: a UTF-8 string that lives as long as `listing`. It ends with NUL, and contains further NULs only if
+/// another program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_listing_name(
     listing: *const gocore_etcd_service_listing,

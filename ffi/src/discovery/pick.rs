@@ -8,7 +8,7 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
 use crate::common::args::{
-    Input, array, flag, getter, handle, input, must_be_zero, optional_text, shared_getter, text,
+    Input, array, flag, getter, handle, input, must_be_zero, optional_string, shared_getter, string,
 };
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -16,8 +16,8 @@ use crate::common::out::{self, Out};
 use crate::descriptor::{gocore_etcd_instance, gocore_etcd_metadata};
 use crate::discovery::service_view::{self, gocore_etcd_service_view};
 
-/// Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread, during
-/// the call, and may use the view.
+/// Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread,
+/// during the call, and may use the view.
 pub type gocore_etcd_instance_filter =
     Option<extern "C" fn(user_data: *mut c_void, instance: *const gocore_etcd_instance) -> bool>;
 
@@ -35,18 +35,19 @@ pub struct gocore_etcd_pick_options {
     pub filter: gocore_etcd_instance_filter,
     /// Passed to `filter`.
     pub user_data: *mut c_void,
-    /// Chooses the instance by this text instead of in turn (consistent hashing). Every process, in every language,
+    /// Chooses the instance by this string instead of in turn (consistent hashing). Every process, in every language,
     /// chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
     /// NULL: in turn.
     pub key: *const c_char,
-    /// 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight": a
-    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the log
-    /// has a warning. 0: the shares are equal.
+    /// 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight":
+    /// a number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
+    /// log has a warning. 0: the shares are equal.
     pub weighted: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are the
-    /// fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since 0.3.
+    /// Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are
+    /// the fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since
+    /// 0.3.
     pub prefer: *const gocore_etcd_metadata,
     /// How many entries there are.
     pub prefer_len: usize,
@@ -57,12 +58,12 @@ unsafe impl Input for gocore_etcd_pick_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
-/// Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is the
-/// instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at every
-/// instance of the service.
+/// Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is
+/// the instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at
+/// every instance of the service.
 ///
-/// Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never waits.
-/// Errors: INVALID_ARGUMENT. Since 0.2.
+/// Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never
+/// waits. Errors: INVALID_ARGUMENT. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick_with(
     view: *const gocore_etcd_service_view,
@@ -90,14 +91,14 @@ fn with_options<T>(
     must_be_zero(op, "options.reserved", given.reserved)?;
     let mut options = PickOptions::new().weighted(flag(op, "options.weighted", given.weighted)?);
     for entry in array(op, "options.metadata", given.metadata, given.metadata_len)? {
-        let key = text(op, "options.metadata.key", entry.key)?;
-        options = options.with_metadata(key, text(op, "options.metadata.value", entry.value)?);
+        let key = string(op, "options.metadata.key", entry.key)?;
+        options = options.with_metadata(key, string(op, "options.metadata.value", entry.value)?);
     }
     for entry in array(op, "options.prefer", given.prefer, given.prefer_len)? {
-        let key = text(op, "options.prefer.key", entry.key)?;
-        options = options.prefer(key, text(op, "options.prefer.value", entry.value)?);
+        let key = string(op, "options.prefer.key", entry.key)?;
+        options = options.prefer(key, string(op, "options.prefer.value", entry.value)?);
     }
-    if let Some(key) = optional_text(op, "options.key", given.key)? {
+    if let Some(key) = optional_string(op, "options.key", given.key)? {
         options = options.key(key);
     }
     let accepts =
@@ -117,8 +118,8 @@ pub struct gocore_etcd_service_call {
 }
 
 /// Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
-/// gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call, or
-/// NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+/// gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call,
+/// or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
 ///
 /// Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
 /// Errors: INVALID_ARGUMENT. Since 0.3.
@@ -151,8 +152,8 @@ pub extern "C" fn gocore_etcd_service_call_instance(
     getter(call, std::ptr::null(), |call| &raw const call.instance)
 }
 
-/// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after this
-/// call began.
+/// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
+/// this call began.
 ///
 /// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
 /// does nothing. Since 0.3.
@@ -178,10 +179,10 @@ pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_c
     out::free_shared(call);
 }
 
-/// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for 20
-/// s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one every 20
-/// s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are avoided, all are
-/// returned again.
+/// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for
+/// 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one
+/// every 20 s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are
+/// avoided, all are returned again.
 ///
 /// This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at this
 /// address.
@@ -197,7 +198,7 @@ pub extern "C" fn gocore_etcd_service_view_report_failure(
 }
 
 /// Reports that a call of `instance` has succeeded, which ends the effect of gocore_etcd_service_view_report_failure.
-/// It does so even if the call began before the failure; gocore_etcd_service_view_call tells these cases apart.
+/// It does so even if the call began before the failure; gocore_etcd_service_view_call distinguishes these cases.
 ///
 /// Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
 /// does nothing. Since 0.2.

@@ -1,7 +1,7 @@
 //! Discovery: a view
 //!
 //! A local list of a service's instances. It is kept up to date in the background, and reading it needs no request.
-//! While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep calling
+//! While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep calling
 //! them.
 
 use std::ffi::{c_char, c_void};
@@ -14,13 +14,13 @@ use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, handle, input, limit, milliseconds, shared_getter, text};
+use crate::common::args::{Handle, Input, handle, input, limit, milliseconds, shared_getter, string};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::whole_milliseconds;
+use crate::common::out::ceil_milliseconds;
 use crate::common::out::{self, Out};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::descriptor::gocore_etcd_instance;
@@ -66,9 +66,9 @@ pub extern "C" fn gocore_etcd_discovery_view(
 pub struct gocore_etcd_view_options {
     /// Set by GOCORE_ETCD_VIEW_OPTIONS_INIT.
     pub struct_size: usize,
-    /// When no instance is left in etcd, for how many milliseconds the view goes on showing the last ones: for the day on
-    /// which all instances lose etcd and go on working. Those that have left the list within 30 s before count as the last
-    /// ones. As soon as one is registered again, the list is that of etcd. 0: not at all.
+    /// When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones: in case all
+    /// instances lose their connection to etcd but keep working. Those that have left the list within 30 s before count
+    /// as the last ones. As soon as one is registered again, the list is that of etcd. 0: not at all.
     pub keep_last_ms: i64,
 }
 
@@ -93,7 +93,7 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
     enter(op, err, || {
         let out = Out::new(op, "view", view)?;
         let client = handle(op, "client", client)?;
-        let name = text(op, "name", name)?;
+        let name = string(op, "name", name)?;
         let keep_last = match input(op, "options", options)? {
             Some(given) => milliseconds(op, "options.keep_last_ms", given.keep_last_ms)?,
             None => Duration::ZERO,
@@ -117,17 +117,17 @@ pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, of: 
 pub extern "C" fn gocore_etcd_service_view_instances(
     view: *const gocore_etcd_service_view,
 ) -> *mut gocore_etcd_instance_listing {
-    read(view, ptr::null_mut(), |view| out::given(view.instances().into()))
+    read(view, ptr::null_mut(), |view| out::into_raw(view.instances().into()))
 }
 
 /// Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
-/// random instance, so that the clients of a fleet do not all call the same instance first.
+/// random instance, so that the clients of a fleet do not all canyway instance first.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
 /// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service_view) -> *mut gocore_etcd_instance {
-    read(view, ptr::null_mut(), |view| view.pick().map_or(ptr::null_mut(), |instance| out::given(instance.into())))
+    read(view, ptr::null_mut(), |view| view.pick().map_or(ptr::null_mut(), |instance| out::into_raw(instance.into())))
 }
 
 /// The revision of the store up to which the view contains all changes of the service. 0 before the first read.
@@ -147,7 +147,7 @@ pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_ser
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_view) -> i64 {
-    read(view, 0, |view| whole_milliseconds(view.age()))
+    read(view, 0, |view| ceil_milliseconds(view.age()))
 }
 
 /// Whether etcd has no instance of the service any more, and the view shows the last ones, as `keep_last_ms` of its
@@ -207,7 +207,7 @@ pub type gocore_etcd_view_callback = Option<
 /// until it is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that. `user_free`
 /// runs when it has ended.
 ///
-/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
+/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
 /// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
 /// thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]

@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::current;
 use gocore_etcd_core::{Observation, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit, text};
+use crate::common::args::{handle, limit, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::callback::user_data::UserData;
@@ -36,10 +36,10 @@ pub type gocore_etcd_leadership_callback = Option<
     ),
 >;
 
-/// Receives the leaders of an election, in the order in which they led. `leader` is NULL if nobody leads. If the leader
-/// cannot be read, `leader` is NULL too, and `problem` says why: its identity is not UTF-8 (MALFORMED), or etcd denies
-/// access (PERMISSION_DENIED, UNAUTHENTICATED). The observation continues after a problem. Both are borrowed for the
-/// call; gocore_etcd_leader_clone keeps a leader.
+/// Receives the leaders of an election, in the order in which they led. `leader` is NULL if there is no leader. If the
+/// leader cannot be read, `leader` is NULL too, and `problem` says why: its identity is not UTF-8 (MALFORMED), or etcd
+/// denies access (PERMISSION_DENIED, UNAUTHENTICATED). The observation continues after a problem. Both are borrowed for
+/// the call; gocore_etcd_leader_clone keeps a leader.
 pub type gocore_etcd_leader_callback =
     Option<extern "C" fn(user_data: *mut c_void, leader: *const gocore_etcd_leader, problem: *const gocore_etcd_error)>;
 
@@ -51,13 +51,13 @@ type LeaderCallback =
 /// this returns.
 ///
 /// The other parameters are those of gocore_etcd_election_campaign. The callback receives CANCELLED after cancellation,
-/// DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the leadership was won
-/// first. The client's handle may be freed while the call is in flight.
+/// DEADLINE_EXCEEDED at the timeout, and CLOSED if the client is closed meanwhile, unless the leadership was won first.
+/// The client's handle may be freed while the call is in flight.
 ///
-/// Ownership: the callback owns its leadership and error; `user_data` is given back by `user_free` after the callback,
-/// or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
-/// CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
-/// callback never runs. Since 0.1.
+/// Ownership: the callback owns its leadership and error; `user_data` is freed by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+/// never runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_campaign_async(
     client: *mut gocore_etcd_client,
@@ -86,8 +86,8 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
 /// The other parameters are those of gocore_etcd_leadership_resign.
 ///
 /// Ownership: borrows `leadership`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_resign_async(
     leadership: *mut gocore_etcd_leadership,
@@ -106,10 +106,10 @@ pub extern "C" fn gocore_etcd_leadership_resign_async(
 }
 
 /// Runs `callback` once when the leadership is lost, or at once if it has already been lost. It does not run when the
-/// leadership is given back (by gocore_etcd_leadership_resign, by freeing it, by closing the client); the subscription
+/// leadership is released (by gocore_etcd_leadership_resign, by freeing it, by closing the client); the subscription
 /// ends then. `*subscription` is the subscription.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. The subscription does not keep the leadership held. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
@@ -127,12 +127,12 @@ pub extern "C" fn gocore_etcd_leadership_on_lost(
     })
 }
 
-/// Observes who leads `key`: `callback` receives the current leader, or that nobody leads, and then every change. A
+/// Observes who leads `key`: `callback` receives the current leader, or that there is none, and then every change. A
 /// proclamation is a change with the same token. `*subscription` is the subscription. The caller need not be a
 /// candidate, and the election need not have had one.
 ///
 /// Leaders that no longer lead may be skipped if the callback was slow or etcd was unavailable, but an earlier leader
-/// never follows a later one. After the cluster was restored from a backup this starts anew, and a leader with a lower
+/// never follows a later one. After the cluster was restored from a backup this starts over, and a leader with a lower
 /// token may follow. While etcd is unavailable, the observation waits, and gocore_etcd_subscription_is_current is
 /// false. It continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when it has ended.
@@ -140,7 +140,7 @@ pub extern "C" fn gocore_etcd_leadership_on_lost(
 /// Cost: one read for every 1,000 candidates, and one message whenever a candidate joins, proclaims or leaves. The
 /// first watch or observation of a client opens a stream, which the others share.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
 /// After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
@@ -155,9 +155,9 @@ pub extern "C" fn gocore_etcd_election_observe(
 ) -> gocore_etcd_status {
     listen("election.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
-        let key = text(op, "key", key)?;
+        let key = string(op, "key", key)?;
         let observation = client.client.observe(key)?;
-        tell(op, &client, observation, callback, user, out)
+        subscribe_to_leaders(op, &client, observation, callback, user, out)
     })
 }
 
@@ -167,8 +167,8 @@ pub extern "C" fn gocore_etcd_election_observe(
 /// Cost: that of gocore_etcd_election_observe.
 ///
 /// Ownership: borrows `leadership`, which may be freed; the caller frees `*subscription` (which ends it) and `*err`;
-/// `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED;
-/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+/// `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED
+/// if the system provides no thread. After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_observe(
     leadership: *mut gocore_etcd_leadership,
@@ -180,12 +180,12 @@ pub extern "C" fn gocore_etcd_leadership_observe(
 ) -> gocore_etcd_status {
     listen("leadership.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let leadership = handle(op, "leadership", leadership)?;
-        tell(op, &leadership.client, leadership.held.observe()?, callback, user, out)
+        subscribe_to_leaders(op, &leadership.client, leadership.held.observe()?, callback, user, out)
     })
 }
 
 /// Starts the subscription that passes the leaders to `callback`.
-fn tell(
+fn subscribe_to_leaders(
     op: &'static str,
     client: &ClientShared,
     observation: Observation,

@@ -30,7 +30,7 @@ pub const GOCORE_ETCD_CANDIDACY_WAITING: i32 = 1;
 /// It leads.
 pub const GOCORE_ETCD_CANDIDACY_LEADING: i32 = 2;
 /// It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
-/// somebody deleted its key. It enters the queue again, at the end, as soon as it can.
+/// another client deleted its key. It enters the queue again, at the end, as soon as it can.
 pub const GOCORE_ETCD_CANDIDACY_LOST: i32 = 3;
 /// It has ended, because it resigned or its client was closed. No other state follows.
 pub const GOCORE_ETCD_CANDIDACY_RESIGNED: i32 = 4;
@@ -71,9 +71,9 @@ impl Drop for gocore_etcd_candidacy {
 /// GOCORE_ETCD_CANDIDACY_…. While it waits, `place` is the number of candidates ahead, see gocore_etcd_candidacy_place.
 /// While it leads, `token` is the fencing token.
 ///
-/// `problem` is not NULL if campaigning fails for a reason that does not pass by itself (PERMISSION_DENIED,
-/// UNAUTHENTICATED, RESOURCE_EXHAUSTED …). Each failure is reported once, with the previous `state`, and campaigning
-/// continues. `problem` is borrowed for the call.
+/// `problem` is not NULL if campaigning fails for a reason that is not transient (PERMISSION_DENIED, UNAUTHENTICATED,
+/// RESOURCE_EXHAUSTED …). Each failure is reported once, with the previous `state`, and campaigning continues.
+/// `problem` is borrowed for the call.
 pub type gocore_etcd_candidacy_callback = Option<
     extern "C" fn(user_data: *mut c_void, state: i32, place: u64, token: i64, problem: *const gocore_etcd_error),
 >;
@@ -89,9 +89,9 @@ pub type gocore_etcd_candidacy_callback = Option<
 /// Cost: that of gocore_etcd_election_campaign, plus one read to count the candidates ahead when there are any. It
 /// sends nothing while it waits.
 ///
-/// Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is given back by `user_free`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.1.
+/// Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is freed by `user_free`. Threads:
+/// any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_candidacy(
     client: *mut gocore_etcd_client,
@@ -170,8 +170,8 @@ fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, of: impl FnOn
 /// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
 /// elections take the key below the prefix.
 ///
-/// Ownership: text that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none. Since
-/// 0.1.
+/// Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
+/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candidacy) -> *const c_char {
     getter(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
@@ -229,18 +229,18 @@ pub extern "C" fn gocore_etcd_candidacy_leadership(
         let Ok(shared) = candidacy.shared.get("candidacy.leadership") else { return ptr::null_mut() };
         let leadership = shared.candidacy.leadership();
         leadership.map_or(ptr::null_mut(), |leadership| {
-            out::given(gocore_etcd_leadership::new(leadership, shared.client.clone()))
+            out::into_raw(gocore_etcd_leadership::new(leadership, shared.client.clone()))
         })
     })
 }
 
-/// Ends the candidacy: gives the leadership back, or leaves the queue in the background. It no longer leads as soon as
+/// Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
 /// the call begins. Idempotent. The handle must still be freed.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
-/// INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then given back in the
+/// INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in the
 /// background, and another call waits for that; CLOSED. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign(
@@ -263,8 +263,8 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
 /// The other parameters are those of gocore_etcd_candidacy_resign.
 ///
 /// Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign_async(
     candidacy: *mut gocore_etcd_candidacy,
@@ -307,10 +307,10 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
 
 /// Frees a candidacy, which ends it and its callbacks in the background: no callback begins after this has returned. A
 /// leadership from gocore_etcd_candidacy_leadership lives until its handle is freed too. gocore_etcd_client_close waits
-/// until everything has been given back. NULL is allowed.
+/// until everything has been released. NULL is allowed.
 ///
-/// Ownership: takes `candidacy`; `user_data` is given back once no callback runs. Threads: any, also inside its own
-/// callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+/// Ownership: takes `candidacy`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
+/// never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
     out::free_shared(candidacy);

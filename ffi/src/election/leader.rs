@@ -10,7 +10,7 @@ use std::sync::Arc;
 use gocore_etcd_core::Leader;
 
 use crate::common::args::getter;
-use crate::common::out::{self, Plain, Text};
+use crate::common::out::{self, BorrowedString, Plain};
 
 /// The leader of an election.
 ///
@@ -20,7 +20,7 @@ pub struct gocore_etcd_leader(Arc<Seen>);
 
 /// The content, shared by all clones.
 struct Seen {
-    identity: Text,
+    identity: BorrowedString,
     token: i64,
     revision: i64,
 }
@@ -34,8 +34,8 @@ impl From<Leader> for gocore_etcd_leader {
 /// What the leader proclaimed last; before that, the identity it campaigned with. `*len` (which may be NULL) is its
 /// length.
 ///
-/// Ownership: UTF-8 text that lives as long as `leader`. It ends with NUL, and contains further NULs only if another
-/// program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a UTF-8 string that lives as long as `leader`. It ends with NUL, and contains further NULs only if
+/// another program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader, len: *mut usize) -> *const c_char {
     let len = Plain::new(len);
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_leader_revision(leader: *const gocore_etcd_leader)
 /// Ownership: the caller frees the result with gocore_etcd_leader_free. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_clone(leader: *const gocore_etcd_leader) -> *mut gocore_etcd_leader {
-    getter(leader, ptr::null_mut(), |leader| out::given(gocore_etcd_leader(leader.0.clone())))
+    getter(leader, ptr::null_mut(), |leader| out::into_raw(gocore_etcd_leader(leader.0.clone())))
 }
 
 /// Frees a leader. Leaders that a callback borrows must not be freed. NULL is allowed.

@@ -6,7 +6,7 @@ use std::ffi::{CString, c_char, c_void};
 
 use gocore_etcd_core::bridge::or_key;
 
-use crate::common::args::{getter, handle, limit, text};
+use crate::common::args::{getter, handle, limit, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -21,8 +21,8 @@ use crate::kv::{Put, gocore_etcd_put_options};
 /// elections take the key below the prefix, so they would treat this one as another election.
 /// gocore_etcd_leadership_leader and gocore_etcd_leadership_observe need no key.
 ///
-/// Ownership: text that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none. Since
-/// 0.1.
+/// Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none.
+/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_key(leadership: *const gocore_etcd_leadership) -> *const c_char {
     getter(leadership, std::ptr::null(), |leadership| leadership.0.key.as_ptr())
@@ -44,7 +44,7 @@ pub extern "C" fn gocore_etcd_leadership_identity(
         let out = Out::new(op, "identity", identity)?;
         let leadership = handle(op, "leadership", leadership)?;
         // Cannot fail: the core refuses identities with NUL.
-        out.give_text(CString::new(&*leadership.held.identity()).unwrap_or_default());
+        out.give_string(CString::new(&*leadership.held.identity()).unwrap_or_default());
         Ok(OK)
     })
 }
@@ -67,18 +67,18 @@ pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etc
     getter(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
 }
 
-/// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer held.
-/// Less than half of the TTL means that renewals are overdue.
+/// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer
+/// held. Less than half of the TTL means that renewals are overdue.
 ///
-/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etcd_leadership) -> i64 {
     getter(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
 }
 
 /// Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
-/// gocore_etcd_leadership_resign has given it back.
+/// gocore_etcd_leadership_resign has released it.
 ///
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
 /// child. Since 0.2.
@@ -126,21 +126,21 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
     let op = "leadership.proclaim";
     enter(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
-        let identity = text(op, "identity", identity)?.to_owned();
-        let speaker = leadership.held.clone();
-        let proclaimed = async move { speaker.proclaim(&identity).await };
+        let identity = string(op, "identity", identity)?.to_owned();
+        let leader = leadership.held.clone();
+        let proclaimed = async move { leader.proclaim(&identity).await };
         held::change(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
     })
 }
 
-/// Gives the leadership back, and the next candidate leads at once. The leadership counts as not held as soon as the
-/// call begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
+/// Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the call
+/// begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
-/// leadership is then given back in the background, and another call waits for that; CLOSED. Since 0.1.
+/// leadership is then released in the background, and another call waits for that; CLOSED. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_resign(
     leadership: *mut gocore_etcd_leadership,
@@ -157,7 +157,7 @@ pub extern "C" fn gocore_etcd_leadership_resign(
 
 /// Returns the current leader of this leadership's election, which may be this or another candidate. It also works
 /// after the leadership has ended. As gocore_etcd_election_leader, but without the key below the prefix. `*leader` is
-/// the leader, or NULL if nobody leads, which is GOCORE_ETCD_STATUS_OK too.
+/// the leader, or NULL if there is no leader, which is GOCORE_ETCD_STATUS_OK too.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
 ///
@@ -213,7 +213,7 @@ pub extern "C" fn gocore_etcd_leadership_put(
     })
 }
 
-/// Frees a leadership. If it is held, it is given back in the background; gocore_etcd_client_close waits for that. NULL
+/// Frees a leadership. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL
 /// is allowed.
 ///
 /// Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since

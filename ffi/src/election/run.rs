@@ -58,7 +58,7 @@ pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_
 ///
 /// The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
 /// gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
-/// is kept until the work has returned. Only closing the client gives it back at once. `user_free` runs when everything
+/// is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
 /// has ended.
 ///
 /// `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
@@ -67,10 +67,9 @@ pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_
 ///
 /// Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
 ///
-/// Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is given back by
-/// `user_free` after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs.
-/// Since 0.1.
+/// Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is freed by `user_free`
+/// after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_run(
     client: *mut gocore_etcd_client,
@@ -147,10 +146,10 @@ impl Run {
     }
 
     /// Runs the work under one leadership. If the future is dropped, the work is asked to stop, and the leadership is
-    /// given back when it returns.
+    /// released when it returns.
     async fn lead(&self, leadership: Arc<Leadership>, events: &Arc<Events>) -> i32 {
         let loss = leadership.loss();
-        // If the leadership was given back, either the work has resigned or the client is closing, which is checked
+        // If the leadership was released, either the work has resigned or the client is closing, which is checked
         // separately.
         let lost = async {
             if !loss.await {
@@ -166,7 +165,7 @@ impl Run {
             () = self.client.closing.cancelled() => turn.stopped().await,
         };
         if let Err(error) = leadership.resign().await {
-            // It was lost, or etcd is unavailable. In that case it is given back in the background.
+            // It was lost, or etcd is unavailable. In that case it is released in the background.
             tracing::debug!(%error, "resigning after the work");
         }
         result

@@ -63,13 +63,13 @@ pub type gocore_etcd_kv_txn_callback = Option<
 
 /// As gocore_etcd_kv_get, without waiting: `callback` runs exactly once with the result, possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_get. At the time limit the callback receives DEADLINE_EXCEEDED, and
-/// if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
+/// The other parameters are those of gocore_etcd_kv_get. At the timeout the callback receives DEADLINE_EXCEEDED, and if
+/// the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
 ///
-/// Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs. Since 0.2.
+/// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+/// runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_get_async(
     client: *mut gocore_etcd_client,
@@ -91,9 +91,9 @@ pub extern "C" fn gocore_etcd_kv_get_async(
 
 /// As gocore_etcd_kv_list, without waiting: `callback` runs exactly once with the result, possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_list. Time limit and closing are as for gocore_etcd_kv_get_async.
+/// The other parameters are those of gocore_etcd_kv_list. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]
@@ -117,12 +117,12 @@ pub extern "C" fn gocore_etcd_kv_list_async(
 
 /// As gocore_etcd_kv_put, without waiting: `callback` runs exactly once with the result, possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_put. Time limit and closing are as for gocore_etcd_kv_get_async;
+/// The other parameters are those of gocore_etcd_kv_put. Timeout and closing are as for gocore_etcd_kv_get_async;
 /// gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that are in flight
 /// at the same time may be applied in any order. If the order matters, start the next write in the callback of the
 /// previous one.
 ///
-/// Ownership: key and value are copied; the callback owns its error; `user_data` is given back by `user_free` after the
+/// Ownership: key and value are copied; the callback owns its error; `user_data` is freed by `user_free` after the
 /// callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]
@@ -150,9 +150,9 @@ pub extern "C" fn gocore_etcd_kv_put_async(
 /// As gocore_etcd_kv_delete, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_delete. Time limit and closing are as for gocore_etcd_kv_put_async.
+/// The other parameters are those of gocore_etcd_kv_delete. Timeout and closing are as for gocore_etcd_kv_put_async.
 ///
-/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
 /// Since 0.2.
 #[unsafe(no_mangle)]
@@ -176,9 +176,9 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
 
 /// As gocore_etcd_kv_txn, without waiting: `callback` runs exactly once with the result, possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_txn. Time limit and closing are as for gocore_etcd_kv_put_async.
+/// The other parameters are those of gocore_etcd_kv_txn. Timeout and closing are as for gocore_etcd_kv_put_async.
 ///
-/// Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is given back by
+/// Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is freed by
 /// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
 /// Errors: those of gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]

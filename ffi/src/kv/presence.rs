@@ -41,13 +41,13 @@ fn wait_for(
     Ok(request(op, client, Limit::Default, move |kv| async move { Ok(kv.wait_for(key, timeout).await?.into()) }))
 }
 
-/// Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the write, or
-/// 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
+/// Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the
+/// write, or 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also if
-/// the user may not read the key. Since 0.3.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also
+/// if the user may not read the key. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_if_absent(
     client: *mut gocore_etcd_client,
@@ -76,9 +76,9 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent(
 /// The other parameters are those of gocore_etcd_kv_put_if_absent. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
-/// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async. Since
-/// 0.3.
+/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
+/// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
     client: *mut gocore_etcd_client,
@@ -100,8 +100,8 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
     })
 }
 
-/// Returns a key as soon as it exists: at once, or when somebody writes it. `*entry` is the entry. It keeps waiting while
-/// etcd is unavailable.
+/// Returns a key as soon as it exists: at once, or when a client writes it. `*entry` is the entry. It keeps waiting
+/// while etcd is unavailable.
 ///
 /// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL. Cost: one request and a watch.
 ///
@@ -127,13 +127,14 @@ pub extern "C" fn gocore_etcd_kv_wait_for(
     })
 }
 
-/// As gocore_etcd_kv_wait_for, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/// As gocore_etcd_kv_wait_for, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
 ///
 /// The other parameters are those of gocore_etcd_kv_wait_for. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.3.
+/// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_wait_for_async(
     client: *mut gocore_etcd_client,

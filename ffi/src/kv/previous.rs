@@ -46,7 +46,7 @@ impl Callback<PutResult>
         err: *mut gocore_etcd_error,
     ) {
         let (revision, prev_kv) = made.map_or((0, None), |made| (made.revision, made.prev_kv));
-        self(user_data, status, revision, prev_kv.map_or(ptr::null_mut(), |kv| out::given(kv.into())), err);
+        self(user_data, status, revision, prev_kv.map_or(ptr::null_mut(), |kv| out::into_raw(kv.into())), err);
     }
 }
 
@@ -67,8 +67,8 @@ fn delete(
     Ok(request(op, client, limit, |kv| async move { kv.delete_with_prev(range).await.map(Into::into) }))
 }
 
-/// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL) is
-/// the revision of the write.
+/// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL)
+/// is the revision of the write.
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
@@ -104,10 +104,10 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
 /// As gocore_etcd_kv_put_with_prev, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_put_with_prev. Time limit and closing are as for
+/// The other parameters are those of gocore_etcd_kv_put_with_prev. Timeout and closing are as for
 /// gocore_etcd_kv_put_async.
 ///
-/// Ownership: key and value are copied; the callback owns its entry and error; `user_data` is given back by `user_free`
+/// Ownership: key and value are copied; the callback owns its entry and error; `user_data` is freed by `user_free`
 /// after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors:
 /// those of gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]
@@ -162,10 +162,10 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
 /// As gocore_etcd_kv_delete_with_prev, without waiting: `callback` runs exactly once with the result, possibly before
 /// this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_delete_with_prev. Time limit and closing are as for
+/// The other parameters are those of gocore_etcd_kv_delete_with_prev. Timeout and closing are as for
 /// gocore_etcd_kv_put_async.
 ///
-/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]

@@ -100,8 +100,8 @@ fn change_async(
 
 /// The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors: none.
-/// Since 0.3.
+/// Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors:
+/// none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_key(
     publication: *const gocore_etcd_publication,
@@ -113,8 +113,8 @@ pub extern "C" fn gocore_etcd_publication_key(
 
 /// The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
 ///
-/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
+/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_etcd_publication) -> i64 {
     read(publication, Publication::lease_id)
@@ -122,8 +122,8 @@ pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_et
 
 /// The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
 ///
-/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
+/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+/// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_publication) -> i32 {
     read(publication, |publication| publication.state() as i32)
@@ -132,8 +132,8 @@ pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_
 /// Runs `callback` with the current state, and then at every change, as gocore_etcd_registration_on_state does.
 /// `*subscription` is the subscription.
 ///
-/// Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it) and
-/// `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it)
+/// and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_on_state(
@@ -173,10 +173,10 @@ pub extern "C" fn gocore_etcd_publication_update(
 ///
 /// The other parameters are those of gocore_etcd_publication_update.
 ///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update_async(
     publication: *mut gocore_etcd_publication,
@@ -212,10 +212,10 @@ pub extern "C" fn gocore_etcd_publication_pause(
 ///
 /// The other parameters are those of gocore_etcd_publication_pause.
 ///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_pause_async(
     publication: *mut gocore_etcd_publication,
@@ -249,10 +249,10 @@ pub extern "C" fn gocore_etcd_publication_resume(
 ///
 /// The other parameters are those of gocore_etcd_publication_resume.
 ///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_resume_async(
     publication: *mut gocore_etcd_publication,
@@ -287,10 +287,10 @@ pub extern "C" fn gocore_etcd_publication_unpublish(
 ///
 /// The other parameters are those of gocore_etcd_publication_unpublish.
 ///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_unpublish_async(
     publication: *mut gocore_etcd_publication,
@@ -304,10 +304,11 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
     change_async("publication.unpublish_async", publication, timeout_ms, completion, err, unpublishing)
 }
 
-/// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits for
-/// that. NULL is allowed.
+/// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits
+/// for that. NULL is allowed.
 ///
-/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
+/// 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
     out::free_shared(publication);

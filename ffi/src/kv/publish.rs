@@ -1,8 +1,9 @@
 //! Published keys
 //!
-//! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer than
-//! the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest value as soon
-//! as etcd answers. If another process writes it under a lease, that process keeps it, and the state becomes CONFLICT.
+//! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer
+//! than the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest
+//! value as soon as etcd answers. If another process writes it under a lease, that process keeps it, and the state
+//! becomes CONFLICT.
 
 use std::ffi::c_void;
 use std::time::Duration;
@@ -28,8 +29,8 @@ use crate::kv::timed;
 pub struct gocore_etcd_publish_options {
     /// Set by GOCORE_ETCD_PUBLISH_OPTIONS_INIT.
     pub struct_size: usize,
-    /// How long after this process dies or loses its network others still see the key. 0 is the default of 15 s; anything
-    /// else is rounded up to whole seconds, and what the server grants counts.
+    /// How long after this process dies or loses its network others still see the key. 0 is the default of 15 s;
+    /// anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
     /// 1: refuse a key that exists already, with ALREADY_EXISTS. 0: replace it.
     pub exclusive: i32,
@@ -60,11 +61,11 @@ fn publish(
     Ok(Box::pin(checked_publish(&timed(client, limit(op, timeout_ms)?), key, value, ttl, how)?))
 }
 
-/// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or NULL on
-/// failure. The value has at most 1 MiB.
+/// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or
+/// NULL on failure. The value has at most 1 MiB.
 ///
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is removed
-/// in the background, at the latest when its lease ends.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is
+/// removed in the background, at the latest when its lease ends.
 ///
 /// Cost: two requests; then one message every third of the TTL.
 ///
@@ -104,11 +105,12 @@ pub type gocore_etcd_publication_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/// As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this
+/// returns.
 ///
 /// The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its publication and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its publication and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]

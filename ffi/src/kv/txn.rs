@@ -179,8 +179,8 @@ pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *
 
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any; never
-/// waits. Errors: none. Since 0.3.
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
+/// never waits. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
     getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().peek().held.guard()))
@@ -267,6 +267,6 @@ fn operation(op: &'static str, given: &gocore_etcd_op, depth: usize) -> Result<O
         GOCORE_ETCD_OP_GET => range(Use::Read).map(Op::Get),
         GOCORE_ETCD_OP_DELETE => range(Use::Delete).map(Op::Delete),
         GOCORE_ETCD_OP_TXN => plan(op, given.txn, depth + 1).map(Op::Txn),
-        unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is no value of it"))),
+        unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is not a valid value"))),
     }
 }

@@ -1,7 +1,7 @@
 //! Keys and values: a view
 //!
-//! A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While etcd is
-//! unavailable, it keeps its last content.
+//! A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While
+//! etcd is unavailable, it keeps its last content.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -18,7 +18,7 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, whole_milliseconds};
+use crate::common::out::{self, Out, ceil_milliseconds};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
 use crate::kv::range::{self, Use, gocore_etcd_range_options};
@@ -47,12 +47,14 @@ fn read<R: Copy>(view: *const gocore_etcd_kv_view, zero: R, of: impl FnOnce(&KvV
     shared_getter(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| of(&shared.view)))
 }
 
-/// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the background at
-/// once; gocore_etcd_kv_view_wait_synced waits for the result.
+/// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the
+/// background at once; gocore_etcd_kv_view_wait_synced waits for the result.
 ///
-/// `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a watch.
+/// `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a
+/// watch.
 ///
-/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
+/// 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_new(
     client: *mut gocore_etcd_client,
@@ -104,13 +106,13 @@ pub extern "C" fn gocore_etcd_kv_view_get(
 /// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_list(view: *const gocore_etcd_kv_view) -> *mut gocore_etcd_kv_listing {
-    read(view, ptr::null_mut(), |view| out::given(view.list().into()))
+    read(view, ptr::null_mut(), |view| out::into_raw(view.list().into()))
 }
 
 /// The number of keys in the view.
 ///
-/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
-/// 0.3.
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_len(view: *const gocore_etcd_kv_view) -> usize {
     read(view, 0, KvView::len)
@@ -118,8 +120,8 @@ pub extern "C" fn gocore_etcd_kv_view_len(view: *const gocore_etcd_kv_view) -> u
 
 /// The revision of the store up to which the view contains all changes of its range. 0 before the first read.
 ///
-/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
-/// 0.3.
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_revision(view: *const gocore_etcd_kv_view) -> i64 {
     read(view, 0, KvView::revision)
@@ -127,21 +129,21 @@ pub extern "C" fn gocore_etcd_kv_view_revision(view: *const gocore_etcd_kv_view)
 
 /// For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
 ///
-/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
-/// 0.3.
+/// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_age(view: *const gocore_etcd_kv_view) -> i64 {
-    read(view, 0, |view| whole_milliseconds(view.age()))
+    read(view, 0, |view| ceil_milliseconds(view.age()))
 }
 
-/// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
-/// are none. While etcd is unavailable, it keeps waiting.
+/// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if
+/// there are none. While etcd is unavailable, it keeps waiting.
 ///
 /// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
 ///
 /// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
-/// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access to
-/// the range: the view keeps trying; CLOSED. Since 0.3.
+/// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
+/// to the range: the view keeps trying; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_wait_synced(
     view: *mut gocore_etcd_kv_view,
@@ -159,20 +161,20 @@ pub extern "C" fn gocore_etcd_kv_view_wait_synced(
     })
 }
 
-/// Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error, borrowed
-/// for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
+/// Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error,
+/// borrowed for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
 pub type gocore_etcd_kv_view_callback =
     Option<extern "C" fn(user_data: *mut c_void, revision: i64, problem: *const gocore_etcd_error)>;
 
 /// Runs `callback` as soon as the range was read, and then whenever the view has changed. `*subscription` is the
 /// subscription.
 ///
-/// A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it is
-/// cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
+/// A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it
+/// is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
 ///
-/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
-/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.3.
+/// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_on_change(
     view: *mut gocore_etcd_kv_view,

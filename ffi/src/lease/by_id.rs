@@ -1,10 +1,10 @@
 //! Leases by id
 //!
 //! Leases that the program renews itself, by their id. A lease ends when its TTL has passed without a renewal, or when
-//! it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a lease
-//! that is renewed automatically, use gocore_etcd_lease_grant.
+//! it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a
+//! lease that is renewed automatically, use gocore_etcd_lease_grant.
 //!
-//! Each call is retried until its time limit, because a second copy of these requests has no effect.
+//! Each call is retried until its timeout, because a second copy of these requests has no effect.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -45,14 +45,14 @@ unsafe impl Input for gocore_etcd_time_to_live_options {
 /// Ownership: freed with gocore_etcd_lease_info_free. Threads: any number may read it at once.
 pub struct gocore_etcd_lease_info(LeaseInfo);
 
-/// Receives the result of gocore_etcd_leases_grant_async, the id of the lease, or of gocore_etcd_leases_renew_async, its
-/// TTL in milliseconds. With another status than GOCORE_ETCD_STATUS_OK, `number` is 0, and the callback owns `err` and
-/// must free it.
+/// Receives the result of gocore_etcd_leases_grant_async, the id of the lease, or of gocore_etcd_leases_renew_async,
+/// its TTL in milliseconds. With another status than GOCORE_ETCD_STATUS_OK, `number` is 0, and the callback owns `err`
+/// and must free it.
 pub type gocore_etcd_leases_callback =
     Option<extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, number: i64, err: *mut gocore_etcd_error)>;
 
-/// Receives the result of gocore_etcd_leases_time_to_live_async. With GOCORE_ETCD_STATUS_OK `info` is the lease, or NULL
-/// if it does not exist, and `err` is NULL. Otherwise `info` is NULL. The callback owns both and must free them.
+/// Receives the result of gocore_etcd_leases_time_to_live_async. With GOCORE_ETCD_STATUS_OK `info` is the lease, or
+/// NULL if it does not exist, and `err` is NULL. Otherwise `info` is NULL. The callback owns both and must free them.
 pub type gocore_etcd_leases_time_to_live_callback = Option<
     extern "C" fn(
         user_data: *mut c_void,
@@ -176,14 +176,14 @@ pub extern "C" fn gocore_etcd_leases_renew(
     })
 }
 
-/// Reads how long a lease still lives, and its keys if `options` asks for them. `*info` is the lease, or NULL if it does
-/// not exist (any more). Both are GOCORE_ETCD_STATUS_OK.
+/// Reads how long a lease still lives, and its keys if `options` asks for them. `*info` is the lease, or NULL if it
+/// does not exist (any more). Both are GOCORE_ETCD_STATUS_OK.
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above
-/// 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
-/// CLOSED. Since 0.2.
+/// 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+/// unavailable; CLOSED. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_time_to_live(
     client: *mut gocore_etcd_client,
@@ -210,8 +210,8 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0;
-/// UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may have
-/// been revoked; CLOSED. Since 0.2.
+/// UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may
+/// have been revoked; CLOSED. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_revoke(
     client: *mut gocore_etcd_client,
@@ -228,12 +228,12 @@ pub extern "C" fn gocore_etcd_leases_revoke(
     })
 }
 
-/// As gocore_etcd_leases_grant, without waiting: `callback` runs exactly once with the id, possibly before this returns.
+/// As gocore_etcd_leases_grant, without waiting: `callback` runs exactly once with the id, possibly before this
+/// returns.
 ///
-/// The other parameters are those of gocore_etcd_leases_grant. Time limit and closing are as for
-/// gocore_etcd_kv_get_async.
+/// The other parameters are those of gocore_etcd_leases_grant. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
 /// Since 0.2.
 #[unsafe(no_mangle)]
@@ -256,10 +256,9 @@ pub extern "C" fn gocore_etcd_leases_grant_async(
 /// As gocore_etcd_leases_renew, without waiting: `callback` runs exactly once with the TTL in milliseconds, possibly
 /// before this returns.
 ///
-/// The other parameters are those of gocore_etcd_leases_renew. Time limit and closing are as for
-/// gocore_etcd_kv_get_async.
+/// The other parameters are those of gocore_etcd_leases_renew. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
 /// Since 0.2.
 #[unsafe(no_mangle)]
@@ -282,11 +281,11 @@ pub extern "C" fn gocore_etcd_leases_renew_async(
 /// As gocore_etcd_leases_time_to_live, without waiting: `callback` runs exactly once with the result, possibly before
 /// this returns.
 ///
-/// The other parameters are those of gocore_etcd_leases_time_to_live. Time limit and closing are as for
+/// The other parameters are those of gocore_etcd_leases_time_to_live. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_time_to_live_async(
@@ -309,10 +308,10 @@ pub extern "C" fn gocore_etcd_leases_time_to_live_async(
 /// As gocore_etcd_leases_revoke, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_leases_revoke. Time limit and closing are as for
+/// The other parameters are those of gocore_etcd_leases_revoke. Timeout and closing are as for
 /// gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
 /// Since 0.2.
 #[unsafe(no_mangle)]

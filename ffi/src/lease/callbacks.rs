@@ -31,14 +31,13 @@ pub type gocore_etcd_lease_callback = Option<
 /// As gocore_etcd_lease_grant, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_lease_grant. At the time limit the callback receives
-/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request
-/// is in flight.
+/// The other parameters are those of gocore_etcd_lease_grant. At the timeout the callback receives DEADLINE_EXCEEDED,
+/// and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
 ///
-/// Ownership: the callback owns its lease and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs. Since 0.2.
+/// Ownership: the callback owns its lease and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+/// runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_grant_async(
     client: *mut gocore_etcd_client,
@@ -66,8 +65,8 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
 /// The other parameters are those of gocore_etcd_lease_release.
 ///
 /// Ownership: borrows `lease`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_release_async(
     lease: *mut gocore_etcd_lease,
@@ -88,7 +87,7 @@ pub extern "C" fn gocore_etcd_lease_release_async(
 /// is released (by gocore_etcd_lease_release, by freeing it, by closing the client); the subscription ends then.
 /// `*subscription` is the subscription.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. The subscription does not keep the lease alive. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]

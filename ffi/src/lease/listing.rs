@@ -38,8 +38,8 @@ fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Requ
     request(op, client, timeout_ms, |leases| async move { leases.list().await.map(gocore_etcd_lease_listing) })
 }
 
-/// Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease that
-/// was just granted at another member may be missing.
+/// Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease
+/// that was just granted at another member may be missing.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
@@ -68,8 +68,8 @@ pub extern "C" fn gocore_etcd_leases_list(
 ///
 /// The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
-/// Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
 /// gocore_etcd_kv_get_async. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list_async(

@@ -31,13 +31,13 @@ pub type gocore_etcd_lock_callback = Option<
 /// returns.
 ///
 /// The other parameters are those of gocore_etcd_lock_acquire. The callback receives CANCELLED after cancellation,
-/// DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the lock was acquired
-/// first. The client's handle may be freed while the call is in flight.
+/// DEADLINE_EXCEEDED at the timeout, and CLOSED if the client is closed meanwhile, unless the lock was acquired first.
+/// The client's handle may be freed while the call is in flight.
 ///
-/// Ownership: the callback owns its lock and error; `user_data` is given back by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs. Since 0.1.
+/// Ownership: the callback owns its lock and error; `user_data` is freed by `user_free` after the callback, or before
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+/// runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_acquire_async(
     client: *mut gocore_etcd_client,
@@ -65,9 +65,9 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
 /// The other parameters are those of gocore_etcd_lock_unlock.
 ///
 /// Ownership: borrows `lock`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_unlock_async(
     lock: *mut gocore_etcd_lock,
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_lock_unlock_async(
 /// released (by gocore_etcd_lock_unlock, by freeing it, by closing the client); the subscription ends then.
 /// `*subscription` is the subscription.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. The subscription does not keep the lock held. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]

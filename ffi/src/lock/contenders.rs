@@ -11,20 +11,20 @@ use gocore_etcd_core::bridge::{CancelToken, checked_contenders, unix_millis};
 use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, limit, text};
+use crate::common::args::{getter, handle, limit, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain, Text};
+use crate::common::out::{self, BorrowedString, Out, Plain};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// A holder of a lock or leadership, or a waiter for it.
 ///
 /// Ownership: borrowed from its listing. Threads: any number may read it at once.
 pub struct gocore_etcd_contender {
-    identity: Text,
-    host: Text,
-    program: Text,
+    identity: BorrowedString,
+    host: BorrowedString,
+    program: BorrowedString,
     value: Contender,
 }
 
@@ -64,7 +64,7 @@ pub extern "C" fn gocore_etcd_contenders_list(
     enter(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
-        let (name, limit) = (text(op, "name", name)?, limit(op, timeout_ms)?);
+        let (name, limit) = (string(op, "name", name)?, limit(op, timeout_ms)?);
         out.give(client.wait(op, limit, checked_contenders(&client.client, name)?)?.into());
         Ok(OK)
     })
@@ -86,7 +86,7 @@ pub type gocore_etcd_contenders_callback = Option<
 ///
 /// The other parameters are those of gocore_etcd_contenders_list.
 ///
-/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
 /// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
 /// never runs. Since 0.3.
@@ -102,7 +102,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 ) -> gocore_etcd_status {
     begin("contenders.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, limits) = (text(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let (name, limits) = (string(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
         let work = checked_contenders(&client.client, name)?;
         let make = |contenders, _| gocore_etcd_contender_listing::from(contenders);
         Ok(Ready { owner: client, limits, key: name.to_owned(), writes: false, work, make })

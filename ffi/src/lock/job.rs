@@ -18,11 +18,11 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, optional_text, text,
+    Handle, Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, optional_string, string,
 };
 use crate::common::callback::completion::{Callback, Ready, begin};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, given_up};
+use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::owned::gocore_etcd_lock;
 use crate::common::held::{self, HeldShared};
@@ -96,8 +96,8 @@ impl gocore_etcd_run {
 /// Starts the job `name` if no host has started it in this period. `*run` is the run.
 ///
 /// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
-/// NULL. It is also the result, with a warning in the log, while an earlier run or somebody else holds the lock `name`.
-/// The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// NULL. It is also the result, with a warning in the log, while an earlier run or another client holds the lock
+/// `name`. The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
 ///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
 /// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
@@ -115,9 +115,9 @@ pub extern "C" fn gocore_etcd_job_once(
     enter(op, err, || {
         let out = Out::new(op, "run", run)?;
         let client = handle(op, "client", client)?;
-        let (name, limit) = (text(op, "name", name)?, limit(op, timeout_ms)?);
+        let (name, limit) = (string(op, "name", name)?, limit(op, timeout_ms)?);
         let starting = checked_once(&client.client, name, read_options(op, options)?)?;
-        match client.wait(op, limit, starting).map_err(|error| given_up(error, limit, name))? {
+        match client.wait(op, limit, starting).map_err(|error| mark_timed_out_write(error, limit, name))? {
             Some(run) => out.give(gocore_etcd_run::new(run, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
         }
@@ -149,7 +149,7 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
         err: *mut gocore_etcd_error,
     ) {
         let status = if matches!(made, Some(None)) { ErrorKind::NotAcquired.into() } else { status };
-        self.0(user_data, status, made.flatten().map_or(ptr::null_mut(), out::given), err);
+        self.0(user_data, status, made.flatten().map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
@@ -158,7 +158,7 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
 ///
 /// The other parameters are those of gocore_etcd_job_once.
 ///
-/// Ownership: the callback owns its run and error; `user_data` is given back by `user_free` after the callback, or before
+/// Ownership: the callback owns its run and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
 /// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
 /// runs. Since 0.3.
@@ -175,7 +175,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
 ) -> gocore_etcd_status {
     begin("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, limits) = (text(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let (name, limits) = (string(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
         let make = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
         Ok(Ready { owner: client, limits, key: name.to_owned(), writes: true, work, make })
@@ -205,7 +205,7 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
     getter(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
-        Ok(run) => out::given(gocore_etcd_lock::sharing(lock_of_run(&run.held), run.client.clone())),
+        Ok(run) => out::into_raw(gocore_etcd_lock::sharing(lock_of_run(&run.held), run.client.clone())),
         Err(_) => ptr::null_mut(),
     })
 }
@@ -216,7 +216,7 @@ fn finishing(
     run: &Arc<Run>,
     failure: *const c_char,
 ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
-    let (run, failure) = (run.clone(), optional_text(op, "failure", failure)?.map(str::to_owned));
+    let (run, failure) = (run.clone(), optional_string(op, "failure", failure)?.map(str::to_owned));
     Ok(async move {
         match failure {
             Some(reason) => run.fail(&reason).await,
@@ -254,7 +254,7 @@ pub extern "C" fn gocore_etcd_run_finish(
 /// The other parameters are those of gocore_etcd_run_finish.
 ///
 /// Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
 /// error the callback never runs. Since 0.3.
 #[unsafe(no_mangle)]

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, begun_pause, invalid};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
-use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_text, shared_getter};
+use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_string, shared_getter};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -58,7 +58,7 @@ pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descripto
     let changes_metadata = !given.metadata.is_null() || given.metadata_len != 0;
     let metadata = || descriptor::metadata(op, "update.metadata", given.metadata, given.metadata_len);
     Ok(DescriptorUpdate {
-        address: optional_text(op, "update.address", given.address)?.map(str::to_owned),
+        address: optional_string(op, "update.address", given.address)?.map(str::to_owned),
         metadata: changes_metadata.then(metadata).transpose()?,
     })
 }
@@ -106,8 +106,8 @@ fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, of: imp
 
 /// The full key of the instance in etcd, for reading and watching keys.
 ///
-/// Ownership: text that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors: none.
-/// Since 0.2.
+/// Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors:
+/// none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_registration) -> *const c_char {
     getter(registration, ptr::null(), |registration| registration.key.as_ptr())
@@ -122,7 +122,7 @@ pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_
 pub extern "C" fn gocore_etcd_registration_info(
     registration: *const gocore_etcd_registration,
 ) -> *mut gocore_etcd_instance {
-    read(registration, ptr::null_mut(), |registration| out::given(registration.info().into()))
+    read(registration, ptr::null_mut(), |registration| out::into_raw(registration.info().into()))
 }
 
 /// The id of the instance's current lease. It changes whenever the instance is registered again.
@@ -178,8 +178,8 @@ pub extern "C" fn gocore_etcd_registration_update(
 /// already.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers; CONFLICT
-/// if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers;
+/// CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause(
     registration: *mut gocore_etcd_registration,
@@ -215,7 +215,7 @@ fn pause(
 ) -> gocore_etcd_status {
     enter(op, err, || {
         let registration = handle(op, "registration", registration)?;
-        // A refused time limit must change nothing.
+        // A refused timeout must change nothing.
         limit(op, timeout_ms)?;
         let paused = begun_pause(&registration.held, is_paused);
         held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
@@ -245,14 +245,14 @@ pub extern "C" fn gocore_etcd_registration_deregister(
     })
 }
 
-/// Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has returned
-/// and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
+/// Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has
+/// returned and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
 ///
 /// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
 ///
-/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`;
-/// blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
-/// DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+/// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
+/// `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
+/// then; DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_cancel_wait(
     registration: *mut gocore_etcd_registration,

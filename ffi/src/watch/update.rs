@@ -242,7 +242,7 @@ pub extern "C" fn gocore_etcd_kv_update_prev_kv(
 /// Ownership: the caller frees the result with gocore_etcd_kv_update_free. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_clone(update: *const gocore_etcd_kv_update) -> *mut gocore_etcd_kv_update {
-    getter(update, ptr::null_mut(), |update| out::given(gocore_etcd_kv_update(update.0.clone())))
+    getter(update, ptr::null_mut(), |update| out::into_raw(gocore_etcd_kv_update(update.0.clone())))
 }
 
 /// Frees an update from gocore_etcd_kv_update_clone. Updates that a callback borrows must not be freed. NULL is

@@ -12,7 +12,7 @@ static int acquired(gocore_etcd_lock *lock)
 {
     gocore_etcd_error *err;
     gocore_etcd_subscription *subscription;
-    SAY("{\"event\":\"acquired\",\"key\":\"%s\",\"token\":%lld,\"at_ns\":%lld}", gocore_etcd_lock_key(lock),
+    EMIT("{\"event\":\"acquired\",\"key\":\"%s\",\"token\":%lld,\"at_ns\":%lld}", gocore_etcd_lock_key(lock),
         (long long)gocore_etcd_lock_token(lock), now());
     gocore_etcd_lock_on_lost(lock, on_lost, NULL, NULL, &subscription, &err);
     gocore_etcd_subscription_free(watching);
@@ -29,7 +29,7 @@ static int lock(const char *key, int64_t ttl_ms, int64_t shared)
     gocore_etcd_error *err;
     options.ttl_ms = ttl_ms;
     options.shared = shared == 1;
-    SAY("{\"event\":\"waiting\",\"key\":%s}", quoted(key));
+    EMIT("{\"event\":\"waiting\",\"key\":%s}", quoted(key));
     if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
         return failed("lock", err);
     return acquired(lock);
@@ -53,7 +53,7 @@ static int put(const char *key, const char *value)
     txn.guard = held;
     if (gocore_etcd_kv_txn(client, &txn, 0, &result, &err) != GOCORE_ETCD_STATUS_OK)
         return failed("put", err);
-    SAY("{\"event\":\"written\",\"revision\":%lld}", (long long)gocore_etcd_txn_result_revision(result));
+    EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)gocore_etcd_txn_result_revision(result));
     gocore_etcd_txn_result_free(result);
     return 0;
 }
@@ -68,7 +68,7 @@ static int unlock(void)
     gocore_etcd_lock_free(lock);
     if (err != NULL)
         return failed("unlock", err);
-    SAY("{\"event\":\"unlocked\",\"at_ns\":%lld}", now());
+    EMIT("{\"event\":\"unlocked\",\"at_ns\":%lld}", now());
     return 0;
 }
 
@@ -116,7 +116,7 @@ static void obey(const char *what, const char *line)
     if (strcmp(what, "lock") == 0) {
         lock(key, number_of(line, "ttl_ms"), number_of(line, "shared"));
     } else if (strcmp(what, "is_held") == 0) {
-        SAY("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}", gocore_etcd_lock_is_held(held) ? "true" : "false", now());
+        EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}", gocore_etcd_lock_is_held(held) ? "true" : "false", now());
     } else if (strcmp(what, "put") == 0) {
         text_of(line, "value", value, sizeof value);
         put(key, value);
@@ -128,7 +128,7 @@ static void obey(const char *what, const char *line)
         for (n = 0; n < turns; n++)
             if (turn(key, number_of(line, "ttl_ms"), value) != 0)
                 return;
-        SAY("{\"event\":\"counted\",\"turns\":%lld}", turns);
+        EMIT("{\"event\":\"counted\",\"turns\":%lld}", turns);
     } else if (elect(what, key, line)) {
         /* It was about elections. */
     } else if (serve(what, line)) {
@@ -138,9 +138,9 @@ static void obey(const char *what, const char *line)
         if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
             failed("close", err);
         else
-            SAY("{\"event\":\"closed\"}");
+            EMIT("{\"event\":\"closed\"}");
     } else {
-        SAY("{\"event\":\"failed\",\"do\":%s,\"kind\":\"Unknown\",\"message\":\"no such command\"}", quoted(what));
+        EMIT("{\"event\":\"failed\",\"do\":%s,\"kind\":\"Unknown\",\"message\":\"no such command\"}", quoted(what));
     }
 }
 
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
     config.lazy = config.cache_dir != NULL;
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed("connect", err) != 0;
-    SAY("{\"event\":\"connected\"}");
+    EMIT("{\"event\":\"connected\"}");
     while (strcmp(what, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
         text_of(line, "do", what, sizeof what);
         obey(what, line);

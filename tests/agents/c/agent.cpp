@@ -18,26 +18,26 @@ public:
         options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
         options.shared = number_of(line.c_str(), "shared") == 1;
         if (what == "lock") {
-            say(R"({"event":"waiting","key":)", quoted(key.c_str()), "}");
+            emit(R"({"event":"waiting","key":)", quoted(key.c_str()), "}");
             acquired(client_.lock(key, options));
         } else if (what == "is_held") {
-            say(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "put") {
             put(key, text(line, "value"));
         } else if (what == "unlock") {
             if (lock_.get() != nullptr)
                 std::exchange(lock_, etcd::Lock()).unlock();
-            say(R"({"event":"unlocked","at_ns":)", now(), "}");
+            emit(R"({"event":"unlocked","at_ns":)", now(), "}");
         } else if (what == "count") {
             const auto turns = number_of(line.c_str(), "turns");
             for (long long n = 0; n < turns; ++n)
                 turn(key, options, text(line, "counter"));
-            say(R"({"event":"counted","turns":)", turns, "}");
+            emit(R"({"event":"counted","turns":)", turns, "}");
         } else if (what == "close") {
             client_.close();
-            say(R"({"event":"closed"})");
+            emit(R"({"event":"closed"})");
         } else if (!elections_.obey(what, line) && !services_.obey(what, line)) {
-            say(R"({"event":"failed","do":)", quoted(what.c_str()), R"(,"kind":"Unknown","message":"no such command"})");
+            emit(R"({"event":"failed","do":)", quoted(what.c_str()), R"(,"kind":"Unknown","message":"no such command"})");
         }
     }
 
@@ -46,7 +46,7 @@ private:
     void put(const std::string &key, const std::string &value)
     {
         const auto plan = etcd::Txn().guarded_by(lock_).then(etcd::Op::put(key, value));
-        say(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
+        emit(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
     }
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
@@ -65,8 +65,8 @@ private:
 
     void acquired(etcd::Lock lock)
     {
-        say(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", now(), "}");
-        lost_ = lock.on_lost([] { say(R"({"event":"lost","at_ns":)", now(), "}"); });
+        emit(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", now(), "}");
+        lost_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
         lock_ = std::move(lock);
     }
 
@@ -88,7 +88,7 @@ int main(int argc, char **argv)
         const char *cache_dir = std::getenv("GOCORE_ETCD_AGENT_CACHE");
         config.lazy = cache_dir != nullptr;
         Agent agent(config, cache_dir == nullptr ? "" : cache_dir);
-        say(R"({"event":"connected"})");
+        emit(R"({"event":"connected"})");
         for (std::string line; what != "close" && std::getline(std::cin, line);) {
             what = text(line, "do");
             try {

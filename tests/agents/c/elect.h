@@ -2,8 +2,8 @@
 #ifndef ELECT_H
 #define ELECT_H
 
-#include "say.h"
-#include "stand.h"
+#include "emit.h"
+#include "candidacy.h"
 
 static gocore_etcd_leadership *led;
 static gocore_etcd_subscription *led_watching, *observing;
@@ -12,7 +12,7 @@ static struct stand standing;
 static inline void leads(gocore_etcd_leadership *leadership, const char *identity)
 {
     gocore_etcd_error *err;
-    SAY("{\"event\":\"leading\",\"key\":\"%s\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}",
+    EMIT("{\"event\":\"leading\",\"key\":\"%s\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}",
         gocore_etcd_leadership_key(leadership), quoted(identity), (long long)gocore_etcd_leadership_token(leadership),
         now());
     gocore_etcd_subscription_free(led_watching);
@@ -25,9 +25,9 @@ static inline void leads(gocore_etcd_leadership *leadership, const char *identit
 static inline void observed(const gocore_etcd_leader *leader)
 {
     if (leader == NULL)
-        SAY("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", now());
+        EMIT("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", now());
     else
-        SAY("{\"event\":\"observed\",\"identity\":%s,\"token\":%lld,\"revision\":%lld,\"at_ns\":%lld}",
+        EMIT("{\"event\":\"observed\",\"identity\":%s,\"token\":%lld,\"revision\":%lld,\"at_ns\":%lld}",
             quoted(gocore_etcd_leader_identity(leader, NULL)), (long long)gocore_etcd_leader_token(leader),
             (long long)gocore_etcd_leader_revision(leader), now());
 }
@@ -43,7 +43,7 @@ static inline void on_leader(void *user_data, const gocore_etcd_leader *leader, 
 
 static inline void no_leadership(const char *what)
 {
-    SAY("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"Unknown\",\"message\":\"no leadership\"}", what);
+    EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"Unknown\",\"message\":\"no leadership\"}", what);
 }
 
 /* Executes a command about elections. Returns 0 if `what` is another command. */
@@ -57,28 +57,28 @@ static inline int elect(const char *what, const char *key, const char *line)
     options.ttl_ms = number_of(line, "ttl_ms");
     text_of(line, "identity", identity, sizeof identity);
     if (strcmp(what, "campaign") == 0) {
-        SAY("{\"event\":\"campaigning\",\"key\":%s}", quoted(key));
+        EMIT("{\"event\":\"campaigning\",\"key\":%s}", quoted(key));
         gocore_etcd_election_campaign(client, key, identity, &options, 0, NULL, &won, &err);
         if (won != NULL)
             leads(won, identity);
     } else if (strcmp(what, "is_leader") == 0) {
-        SAY("{\"event\":\"leads\",\"leads\":%s,\"at_ns\":%lld}",
+        EMIT("{\"event\":\"leads\",\"leads\":%s,\"at_ns\":%lld}",
             gocore_etcd_leadership_is_leader(led) ? "true" : "false", now());
     } else if (strcmp(what, "lead_put") == 0) {
         int64_t revision;
         text_of(line, "value", text, sizeof text);
         if (guarded_put(led, key, text, &revision, &err))
-            SAY("{\"event\":\"written\",\"revision\":%lld}", (long long)revision);
+            EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)revision);
     } else if (strcmp(what, "proclaim") == 0) {
         if (led == NULL)
             no_leadership(what);
         else if (gocore_etcd_leadership_proclaim(led, identity, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            SAY("{\"event\":\"proclaimed\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"proclaimed\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "resign") == 0) {
         if (led == NULL)
             no_leadership(what);
         else if (gocore_etcd_leadership_resign(led, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            SAY("{\"event\":\"resigned\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"resigned\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "observe") == 0) {
         gocore_etcd_subscription_free(observing);
         gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observing, &err);

@@ -2,7 +2,7 @@
 #ifndef ELECT_HPP
 #define ELECT_HPP
 
-#include "say.hpp"
+#include "emit.hpp"
 
 #include <chrono>
 #include <future>
@@ -19,22 +19,22 @@ public:
         etcd::ElectionOptions options;
         options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
         if (what == "campaign") {
-            say(R"({"event":"campaigning","key":)", json(key), "}");
+            emit(R"({"event":"campaigning","key":)", json(key), "}");
             leads(client_.campaign(key, identity, options));
         } else if (what == "is_leader") {
-            say(R"({"event":"leads","leads":)", led_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"leads","leads":)", led_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "lead_put") {
             // Leadership::put would refuse locally after a loss. Here etcd must decide.
             const auto plan = etcd::Txn().guarded_by(led_).then(etcd::Op::put(key, text(line, "value")));
-            say(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
+            emit(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
         } else if ((what == "proclaim" || what == "resign") && led_.get() == nullptr) {
-            say(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
+            emit(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
         } else if (what == "proclaim") {
             led_.proclaim(identity);
-            say(R"({"event":"proclaimed","at_ns":)", now(), "}");
+            emit(R"({"event":"proclaimed","at_ns":)", now(), "}");
         } else if (what == "resign") {
             led_.resign();
-            say(R"({"event":"resigned","at_ns":)", now(), "}");
+            emit(R"({"event":"resigned","at_ns":)", now(), "}");
         } else if (what == "observe") {
             observing_ = client_.observe(key, [](const std::optional<etcd::Leader> &leader, const etcd::Error &problem) {
                 if (problem)
@@ -53,19 +53,19 @@ public:
 private:
     void leads(etcd::Leadership leadership)
     {
-        say(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json(leadership.identity()),
+        emit(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json(leadership.identity()),
             R"(,"token":)", leadership.token(), R"(,"at_ns":)", now(), "}");
-        lost_ = leadership.on_lost([] { say(R"({"event":"lost","at_ns":)", now(), "}"); });
+        lost_ = leadership.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
         led_ = std::move(leadership);
     }
 
     static void observed(const std::optional<etcd::Leader> &leader)
     {
         if (leader)
-            say(R"({"event":"observed","identity":)", json(leader->identity()), R"(,"token":)", leader->token(),
+            emit(R"({"event":"observed","identity":)", json(leader->identity()), R"(,"token":)", leader->token(),
                 R"(,"revision":)", leader->revision(), R"(,"at_ns":)", now(), "}");
         else
-            say(R"({"event":"observed","identity":null,"token":null,"revision":null,"at_ns":)", now(), "}");
+            emit(R"({"event":"observed","identity":null,"token":null,"revision":null,"at_ns":)", now(), "}");
     }
 
     /// Leads whenever the candidacy wins, inside the handler, because a slow handler delays only its own subscription.
@@ -98,7 +98,7 @@ private:
         auto until = from;
         if (!leadership.is_leader())
             return;
-        say(R"({"event":"leading","identity":)", json(identity), R"(,"token":)", token, R"(,"at_ns":)", from, "}");
+        emit(R"({"event":"leading","identity":)", json(identity), R"(,"token":)", token, R"(,"at_ns":)", from, "}");
         // These requests run on other threads, so that the checks of the leadership do not wait for them. etcd may
         // refuse them.
         std::future<void> writing, proclaiming;
@@ -112,7 +112,7 @@ private:
             else
                 ++late;
             if (turn % 20 == 0 || late == 1) {
-                say(R"({"event":"believes","token":)", token, R"(,"from_ns":)", from, R"(,"until_ns":)", until, "}");
+                emit(R"({"event":"believes","token":)", token, R"(,"from_ns":)", from, R"(,"until_ns":)", until, "}");
                 if (is_free(writing))
                     writing = std::async(std::launch::async, [&] {
                         etcd::Error error;

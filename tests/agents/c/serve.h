@@ -2,7 +2,7 @@
 #ifndef SERVE_H
 #define SERVE_H
 
-#include "say.h"
+#include "emit.h"
 
 static gocore_etcd_registration *registration;
 static gocore_etcd_subscription *registration_states, *service_events;
@@ -13,7 +13,7 @@ static inline void on_registration_state(void *user_data, int32_t state)
 {
     static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
     (void)user_data;
-    SAY("{\"event\":\"registration\",\"state\":\"%s\",\"at_ns\":%lld}", state > 0 && state < 6 ? names[state] : "",
+    EMIT("{\"event\":\"registration\",\"state\":\"%s\",\"at_ns\":%lld}", state > 0 && state < 6 ? names[state] : "",
         now());
 }
 
@@ -43,7 +43,7 @@ static inline void on_service(void *user_data, const gocore_etcd_service_event *
     if (kind < 1 || kind > 3)
         return;
     tags(instance, metadata, sizeof metadata);
-    SAY("{\"event\":\"service\",\"type\":\"%s\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"metadata\":%s,\"revision\":%lld,"
+    EMIT("{\"event\":\"service\",\"type\":\"%s\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"metadata\":%s,\"revision\":%lld,"
         "\"at_ns\":%lld}",
         kinds[kind], (int)id_len, id, (int)address_len, address, quoted(metadata),
         (long long)gocore_etcd_service_event_revision(event), now());
@@ -73,7 +73,7 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
     options.ttl_ms = number_of(line, "ttl_ms");
     if (gocore_etcd_registry_register(client, &instance, &options, 0, &registration, err) != GOCORE_ETCD_STATUS_OK)
         return;
-    SAY("{\"event\":\"registered\",\"key\":%s,\"lease\":%lld,\"at_ns\":%lld}",
+    EMIT("{\"event\":\"registered\",\"key\":%s,\"lease\":%lld,\"at_ns\":%lld}",
         quoted(gocore_etcd_registration_key(registration)), (long long)gocore_etcd_registration_lease_id(registration),
         now());
     gocore_etcd_registration_on_state(registration, on_registration_state, NULL, NULL, &registration_states, err);
@@ -96,7 +96,7 @@ static inline void discover_instances(const char *name, gocore_etcd_error **err)
         if (used < sizeof text)
             used += tags(instance, text + used, sizeof text - used);
     }
-    SAY("{\"event\":\"instances\",\"instances\":%s,\"revision\":%lld}", quoted(text),
+    EMIT("{\"event\":\"instances\",\"instances\":%s,\"revision\":%lld}", quoted(text),
         (long long)gocore_etcd_instance_listing_revision(found));
     gocore_etcd_instance_listing_free(found);
 }
@@ -113,7 +113,7 @@ static inline void pick_instance(const char *name, gocore_etcd_error **err)
     if (instance != NULL) {
         const char *id = gocore_etcd_instance_id(instance, &id_len);
         const char *address = gocore_etcd_instance_address(instance, &address_len);
-        SAY("{\"event\":\"picked\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"at_ns\":%lld}", (int)id_len, id,
+        EMIT("{\"event\":\"picked\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"at_ns\":%lld}", (int)id_len, id,
             (int)address_len, address, now());
     }
     gocore_etcd_instance_free(instance);
@@ -141,7 +141,7 @@ static inline void save_config(const char *line, gocore_etcd_error **err)
     if (gocore_etcd_config_source_open(client, name, NULL, &source, err) != GOCORE_ETCD_STATUS_OK)
         return;
     if (gocore_etcd_config_source_save(source, json, NULL, 0, &revision, err) == GOCORE_ETCD_STATUS_OK)
-        SAY("{\"event\":\"saved\",\"revision\":%lld,\"at_ns\":%lld}", (long long)revision, now());
+        EMIT("{\"event\":\"saved\",\"revision\":%lld,\"at_ns\":%lld}", (long long)revision, now());
     gocore_etcd_config_source_free(source);
 }
 
@@ -160,14 +160,14 @@ static inline void on_settings(void *user_data, const char *old_json, const char
     (void)user_data;
     quote(settings_text(old_json, text, sizeof text), old_text, sizeof old_text);
     quote(settings_text(new_json, text, sizeof text), new_text, sizeof new_text);
-    SAY("{\"event\":\"changed\",\"old\":%s,\"new\":%s,\"at_ns\":%lld}", old_text, new_text, now());
+    EMIT("{\"event\":\"changed\",\"old\":%s,\"new\":%s,\"at_ns\":%lld}", old_text, new_text, now());
 }
 
 static inline void on_settings_error(void *user_data, const gocore_etcd_error *problem)
 {
     char message[2048];
     (void)user_data;
-    SAY("{\"event\":\"refused\",\"message\":%s,\"at_ns\":%lld}",
+    EMIT("{\"event\":\"refused\",\"message\":%s,\"at_ns\":%lld}",
         quote(gocore_etcd_error_message(problem), message, sizeof message), now());
 }
 
@@ -207,7 +207,7 @@ static inline void configure(const char *line, gocore_etcd_error **err)
         gocore_etcd_config_manager_start_watch(manager, 0, err) != GOCORE_ETCD_STATUS_OK)
         return;
     json = gocore_etcd_config_manager_get(manager);
-    SAY("{\"event\":\"configured\",\"is\":%s,\"at_ns\":%lld}", quoted(settings_text(json, text, sizeof text)), now());
+    EMIT("{\"event\":\"configured\",\"is\":%s,\"at_ns\":%lld}", quoted(settings_text(json, text, sizeof text)), now());
     gocore_etcd_string_free(json);
 }
 
@@ -223,10 +223,10 @@ static inline int serve(const char *what, const char *line)
         text_of(line, "address", text, sizeof text);
         update.address = text;
         if (gocore_etcd_registration_update(registration, &update, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            SAY("{\"event\":\"updated\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"updated\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "deregister") == 0) {
         if (gocore_etcd_registration_deregister(registration, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            SAY("{\"event\":\"deregistered\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"deregistered\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "discover") == 0) {
         text_of(line, "name", text, sizeof text);
         discover_instances(text, &err);

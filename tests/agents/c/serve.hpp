@@ -2,7 +2,7 @@
 #ifndef SERVE_HPP
 #define SERVE_HPP
 
-#include "say.hpp"
+#include "emit.hpp"
 
 /// Returns an instance's metadata in the format of the protocol.
 inline std::string tags(const etcd::Descriptor &instance)
@@ -38,38 +38,38 @@ public:
             for (const char *at = value_of(line.c_str(), "metadata"); read_entry(&at, key, value, sizeof key);)
                 instance.metadata[key] = value;
             registration_ = client_.register_service(instance, options);
-            say(R"({"event":"registered","key":)", json(registration_.key()), R"(,"lease":)", registration_.lease_id(),
+            emit(R"({"event":"registered","key":)", json(registration_.key()), R"(,"lease":)", registration_.lease_id(),
                 R"(,"at_ns":)", now(), "}");
             states_ = registration_.on_state([](etcd::RegistrationState state) {
                 static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
-                say(R"({"event":"registration","state":")", names[static_cast<int>(state)], R"(","at_ns":)", now(), "}");
+                emit(R"({"event":"registration","state":")", names[static_cast<int>(state)], R"(","at_ns":)", now(), "}");
             });
         } else if (what == "update") {
             etcd::DescriptorUpdate update;
             update.address = text(line, "address");
             registration_.update(update);
-            say(R"({"event":"updated","at_ns":)", now(), "}");
+            emit(R"({"event":"updated","at_ns":)", now(), "}");
         } else if (what == "deregister") {
             registration_.deregister();
-            say(R"({"event":"deregistered","at_ns":)", now(), "}");
+            emit(R"({"event":"deregistered","at_ns":)", now(), "}");
         } else if (what == "discover") {
             const auto found = client_.discover(text(line, "name"));
             std::string instances;
             for (const auto &instance : found.instances)
                 instances += (instances.empty() ? "" : " ") + instance.id + "=" + instance.address + tags(instance);
-            say(R"({"event":"instances","instances":)", json(instances), R"(,"revision":)", found.revision, "}");
+            emit(R"({"event":"instances","instances":)", json(instances), R"(,"revision":)", found.revision, "}");
         } else if (what == "pick") {
             const auto view = client_.service_view(text(line, "name"));
             view.wait_synced(1);
             if (const auto instance = view.pick())
-                say(R"({"event":"picked","id":)", json(instance->id), R"(,"address":)", json(instance->address),
+                emit(R"({"event":"picked","id":)", json(instance->id), R"(,"address":)", json(instance->address),
                     R"(,"at_ns":)", now(), "}");
         } else if (what == "watch_service") {
             events_ = client_.watch_service(text(line, "name"), [](const etcd::ServiceEvent &event) {
                 static const char *const kinds[] = {"", "added", "modified", "removed"};
                 if (event.kind == etcd::ServiceEventKind::problem)
                     return failed("watch_service", event.problem);
-                say(R"({"event":"service","type":")", kinds[static_cast<int>(event.kind)], R"(","id":)",
+                emit(R"({"event":"service","type":")", kinds[static_cast<int>(event.kind)], R"(","id":)",
                     json(event.info.id), R"(,"address":)", json(event.info.address), R"(,"metadata":)",
                     json(tags(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(), "}");
             });
@@ -83,7 +83,7 @@ public:
                 document += (document.empty() ? "" : ",") + std::string(R"("port":)") +
                             std::to_string(number_of(line.c_str(), "port"));
             const auto revision = client_.config_source(text(line, "name")).save("{" + document + "}");
-            say(R"({"event":"saved","revision":)", revision, R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"saved","revision":)", revision, R"(,"at_ns":)", now(), "}");
         } else {
             return false;
         }
@@ -105,14 +105,14 @@ private:
         };
         manager_ = etcd::ConfigManager::create(settings);
         settings_ = manager_.on_change([](std::string_view before, std::string_view after) {
-            say(R"({"event":"changed","old":)", json(settings_text(before)), R"(,"new":)", json(settings_text(after)),
+            emit(R"({"event":"changed","old":)", json(settings_text(before)), R"(,"new":)", json(settings_text(after)),
                 R"(,"at_ns":)", now(), "}");
         });
         errors_ = manager_.on_error([](const etcd::Error &problem) {
-            say(R"({"event":"refused","message":)", json(problem.what()), R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"refused","message":)", json(problem.what()), R"(,"at_ns":)", now(), "}");
         });
         manager_.start_watch();
-        say(R"({"event":"configured","is":)", json(settings_text(manager_.get())), R"(,"at_ns":)", now(), "}");
+        emit(R"({"event":"configured","is":)", json(settings_text(manager_.get())), R"(,"at_ns":)", now(), "}");
     }
 
     etcd::Client &client_;

@@ -86,7 +86,7 @@ static inline long long number_of(const char *line, const char *field)
     return at == NULL ? 0 : strtoll(at, NULL, 10);
 }
 
-/* Writes the text to `out` as a JSON string, and returns `out`. */
+/* Writes the string to `out` as a JSON string, and returns `out`. */
 static inline const char *quote(const char *text, char *out, size_t size)
 {
     size_t n = 0;
@@ -104,7 +104,7 @@ static inline const char *quote(const char *text, char *out, size_t size)
     return out;
 }
 
-/* Returns the text as a JSON string. The buffer is static, so each event can use this only once. */
+/* Returns the string as a JSON string. The buffer is static, so each event can use this only once. */
 static inline const char *quoted(const char *text)
 {
     static char out[16384];

@@ -111,10 +111,10 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
             let mut command = compiler(program, standard);
             command.args(["-Wno-error", "-fsyntax-only"]).arg(&source).env("LC_ALL", "C");
             let output = command.output().expect("the compiler runs");
-            let said = String::from_utf8_lossy(&output.stderr);
-            let warned = said.lines().filter(|line| line.contains(" warning: ") || line.contains(" error: "));
+            let printed = String::from_utf8_lossy(&output.stderr);
+            let warned = printed.lines().filter(|line| line.contains(" warning: ") || line.contains(" error: "));
             let warned = warned.filter_map(|line| line.split_once("discards.cpp:")?.1.split(':').next()?.parse().ok());
-            assert_eq!(warned.collect::<Vec<usize>>(), discarding.clone().collect::<Vec<_>>(), "{command:?}\n{said}");
+            assert_eq!(warned.collect::<Vec<usize>>(), discarding.clone().collect::<Vec<_>>(), "{command:?}\n{printed}");
         }
     });
 }
@@ -179,9 +179,9 @@ fn an_older_standard_than_cplusplus_17_gets_one_error() {
             let mut command = compiler("g++", "c++14");
             let output =
                 command.arg("-fsyntax-only").arg(&source).env("LC_ALL", "C").output().expect("the compiler runs");
-            let said = String::from_utf8_lossy(&output.stderr);
-            let errors: Vec<_> = said.lines().filter(|line| line.contains(" error: ")).collect();
-            assert!(errors.len() == 1 && errors[0].contains("C++17"), "{header}: {said}");
+            let printed = String::from_utf8_lossy(&output.stderr);
+            let errors: Vec<_> = printed.lines().filter(|line| line.contains(" error: ")).collect();
+            assert!(errors.len() == 1 && errors[0].contains("C++17"), "{header}: {printed}");
         }
     });
 }

@@ -4,14 +4,14 @@ use crate::header::header;
 use crate::parse::{Function, Header, Item};
 
 /// What a function's documentation says under a heading, up to the next one.
-fn said<'a>(function: &'a Function, heading: &str) -> Option<&'a str> {
+fn section<'a>(function: &'a Function, heading: &str) -> Option<&'a str> {
     let (_, rest) = function.doc.split_once(&format!(" {heading}: "))?;
     let end = ["Ownership: ", "Threads: ", "Errors: ", "Since "].iter().filter_map(|next| rest.find(next)).min();
     Some(rest[..end.unwrap_or(rest.len())].trim())
 }
 
 fn under<'a>(function: &'a Function, heading: &str) -> &'a str {
-    said(function, heading).unwrap_or_else(|| panic!("{}: nothing is said under {heading}", function.name))
+    section(function, heading).unwrap_or_else(|| panic!("{}: no section {heading}", function.name))
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -42,7 +42,7 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
         }
         if function.parameters.iter().any(|one| one.name == "user_free") {
             assert!(
-                under(function, "Ownership").contains("`user_data` is given back by `user_free`"),
+                under(function, "Ownership").contains("`user_data` is freed by `user_free`"),
                 "{}",
                 function.name
             );
@@ -66,8 +66,8 @@ fn exactly_the_functions_block_that_say_so() {
         assert_eq!(threads.contains("blocks"), blocks, "{}: {threads}", function.name);
         assert!(!(blocks && threads.contains("never waits")), "{}: {threads}", function.name);
         assert!(blocks || !has("err") || threads.contains("never waits"), "{}: {threads}", function.name);
-        let told = function.doc.contains("`timeout_ms`") || function.doc.contains("parameters are those of");
-        assert!(told || !has("timeout_ms"), "{}: what its limit means", function.name);
+        let documented = function.doc.contains("`timeout_ms`") || function.doc.contains("parameters are those of");
+        assert!(documented || !has("timeout_ms"), "{}: what its limit means", function.name);
         blocking += usize::from(blocks);
     }
     assert!(blocking > 15, "{blocking} functions block");

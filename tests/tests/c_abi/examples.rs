@@ -27,7 +27,7 @@ async fn line(program: &mut Agent) -> Option<String> {
 }
 
 /// What these examples say.
-const STORIES: [(&str, &[&str]); 3] = [
+const EXPECTED_OUTPUT: [(&str, &[&str]); 3] = [
     ("job", &["exporting", "finished"]),
     ("lock", &["waiting for the lock", "holding /go-core/locks/jobs/report", "the report was written", "unlocked"]),
     (
@@ -39,11 +39,11 @@ const STORIES: [(&str, &[&str]); 3] = [
 #[tokio::test]
 async fn the_examples_of_locks_and_elections_tell_their_story() {
     let server = Server::plain().await;
-    for (example, told) in STORIES.into_iter().flat_map(|(name, told)| examples(name).map(move |file| (file, told))) {
+    for (example, expected) in EXPECTED_OUTPUT.into_iter().flat_map(|(name, expected)| examples(name).map(move |file| (file, expected))) {
         let output = run(compile(&root().join(&example).to_string_lossy()), vec![server.endpoint()]).await;
-        let said = String::from_utf8_lossy(&output.stdout);
-        for told in told {
-            assert!(said.contains(told), "{example} does not say {told}: {said}");
+        let printed = String::from_utf8_lossy(&output.stdout);
+        for expected in expected {
+            assert!(printed.contains(expected), "{example} does not say {expected}: {printed}");
         }
     }
 }
@@ -67,7 +67,7 @@ async fn the_examples_of_a_registration_serve_until_sigterm_and_leave_nothing_be
 
 /// Docker kills a container 10 s after SIGTERM.
 #[tokio::test]
-async fn the_examples_of_a_registration_end_well_at_sigterm_while_etcd_is_away() {
+async fn the_examples_of_a_registration_end_well_at_sigterm_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     for example in examples("registry") {
         let mut program = start(&example, &server);
@@ -88,8 +88,8 @@ async fn the_examples_of_discovery_find_an_instance_and_follow_it_to_its_end() {
         let mut finder = start(&finder, &server);
         assert_eq!(line(&mut finder).await.as_deref(), Some("waiting for an instance"));
         let mut instance = start(&instance, &server);
-        for told in ["a request would go to 10.0.0.5:8080", "Added billing-1 at 10.0.0.5:8080"] {
-            assert_eq!(line(&mut finder).await.as_deref(), Some(told));
+        for expected in ["a request would go to 10.0.0.5:8080", "Added billing-1 at 10.0.0.5:8080"] {
+            assert_eq!(line(&mut finder).await.as_deref(), Some(expected));
         }
         instance.terminate();
         assert_eq!(line(&mut finder).await.as_deref(), Some("Removed billing-1 at 10.0.0.5:8080"));
@@ -98,7 +98,7 @@ async fn the_examples_of_discovery_find_an_instance_and_follow_it_to_its_end() {
 }
 
 #[tokio::test]
-async fn the_examples_of_watches_show_each_flag_and_say_when_etcd_is_away() {
+async fn the_examples_of_watches_show_each_flag_and_say_when_etcd_is_unavailable() {
     let server = Server::plain().await;
     let (client, proxy) = (server.client().await, Proxy::start(server.address()));
     for example in examples("watch") {
@@ -111,7 +111,7 @@ async fn the_examples_of_watches_show_each_flag_and_say_when_etcd_is_away() {
         let mut program = Agent::spawn(compile(&root().join(&example).to_string_lossy()), [proxy.endpoint()]);
         shows(&mut program, &["1 flags:", "/go-core/flags/dark = on", "up to date"]).await;
         proxy.cut();
-        shows(&mut program, &["etcd is away: changes will come later"]).await;
+        shows(&mut program, &["etcd is unavailable: changes will come later"]).await;
         client.kv_client().delete("/go-core/flags/dark", None).await.expect("delete");
         proxy.pass();
         let mut last = [line(&mut program).await, line(&mut program).await].map(|line| line.expect("it goes on"));
@@ -220,8 +220,8 @@ async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_a
     let (comes, third) = serve().await;
     assert_eq!(line(&mut client).await, Some(third));
     client.terminate();
-    let told = line(&mut client).await.expect("a summary");
-    assert!(told.ends_with(" calls of 3 instances, 0 failed"), "{told}");
+    let expected = line(&mut client).await.expect("a summary");
+    assert!(expected.ends_with(" calls of 3 instances, 0 failed"), "{expected}");
     for mut instance in [stays, comes] {
         instance.terminate();
         assert_eq!(line(&mut instance).await.as_deref(), Some("ended"));

@@ -42,8 +42,8 @@ fn functions(header: &str) -> Vec<&str> {
     declarations(header).into_iter().map(|(name, _)| name).collect()
 }
 
-/// The header must name the same conditions as docs/guarantees.md, which refers to docs/deployment.md for the versions of
-/// etcd. No language may promise more.
+/// The header must name the same conditions as docs/guarantees.md, which refers to docs/deployment.md for the versions
+/// of etcd. No language may promise more.
 #[test]
 fn lock_and_election_are_promised_under_all_their_conditions() {
     let whole = |text: &str| text.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");

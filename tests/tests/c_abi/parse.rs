@@ -118,7 +118,7 @@ impl Header {
         let says = |doc: &str| {
             ["`{}` may be NULL", "`{}` (which may be NULL)", "` {}` (which may be NULL)"]
                 .iter()
-                .any(|told| doc.contains(&told.replace("{}", parameter)))
+                .any(|documented| doc.contains(&documented.replace("{}", parameter)))
         };
         let other = function.doc.split_once(" are those of ").map(|(_, rest)| rest);
         let other = other.and_then(|rest| rest.split(['.', ' ']).next());

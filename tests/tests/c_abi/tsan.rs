@@ -21,8 +21,8 @@ async fn thread_sanitizer_sees_in_which_order_handlers_and_calls_run() {
         command.arg("300").arg(&program).arg(server.endpoint()).args(has_race.then_some("race"));
         command.env("TSAN_OPTIONS", format!("suppressions={}", suppressions.display()));
         let output = tokio::task::spawn_blocking(move || command.output().expect("it runs")).await.expect("it ends");
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(said.contains("data race"), has_race, "{said}");
-        assert_eq!(output.status.success(), !has_race, "{said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(printed.contains("data race"), has_race, "{printed}");
+        assert_eq!(output.status.success(), !has_race, "{printed}");
     }
 }

@@ -228,7 +228,8 @@ impl Walk {
                 cases.push(refused(name, format!("{variable} = NULL;")));
             }
             cases.extend(self.scalar(of, name, &variable));
-            // Names in etcd are not blank. Names of files may be: their functions begin with a path instead of a handle.
+            // Names in etcd are not blank. Names of files may be: their functions begin with a path instead of a
+            // handle.
             let is_name = of == "const char *" && ["key", "name", "identity"].contains(&name.as_str());
             if is_name && function.parameters[0].points_to().is_some() {
                 cases.push(refused(name, format!("{variable} = \" \";")));
@@ -309,7 +310,7 @@ fn checked(call: &str, condition: &str) -> String {
     if condition.is_empty() { format!("    {call};\n") } else { format!("    CHECK({call} {condition});\n") }
 }
 
-/// The possible errors in an array of texts.
+/// The possible errors in an array of strings.
 fn texts(name: &str, variable: &str) -> Vec<Case> {
     let array = |second: &str| {
         format!("const char *const wrong[] = {{\"a\", {second}}}; {variable} = wrong; {variable}_len = 2;")

@@ -41,7 +41,7 @@ fn a_struct_that_was_never_initialised_is_refused() {
 }
 
 #[test]
-fn time_limits_have_a_default_none_and_a_range() {
+fn timeouts_have_a_default_no_limit_and_a_range() {
     assert_eq!(limit("test", 0).expect("default"), Limit::Default);
     assert_eq!(limit("test", -1).expect("none"), Limit::Never);
     assert_eq!(limit("test", 5).expect("5 ms"), Limit::After(Duration::from_millis(5)));
@@ -51,7 +51,7 @@ fn time_limits_have_a_default_none_and_a_range() {
 }
 
 #[test]
-fn lengths_without_pointers_are_refused_and_nothing_is_nothing() {
+fn a_null_pointer_is_accepted_only_with_a_length_of_zero() {
     assert_eq!(bytes("test", "key", std::ptr::null(), 0).expect("empty"), b"");
     assert!(bytes("test", "key", std::ptr::null(), 1).expect_err("refused").to_string().contains("key: is NULL"));
     let byte = [1u8];

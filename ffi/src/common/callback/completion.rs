@@ -9,7 +9,7 @@ use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, allow_signals, gua
 
 use super::user_data::UserData;
 use crate::common::background::{Background, Pending};
-use crate::common::entry_point::{OK, enter, given_up, panic_for_a_test};
+use crate::common::entry_point::{OK, enter, mark_timed_out_write, panic_for_a_test};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out;
 use crate::common::subscription::gocore_etcd_user_free;
@@ -21,7 +21,7 @@ pub(crate) trait Callback<T>: Send + 'static {
 
 impl<H: 'static> Callback<H> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error) {
     fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<H>, err: *mut gocore_etcd_error) {
-        self(user_data, status, made.map_or(ptr::null_mut(), out::given), err);
+        self(user_data, status, made.map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
@@ -36,7 +36,7 @@ impl<H: 'static> Callback<Option<H>>
         made: Option<Option<H>>,
         err: *mut gocore_etcd_error,
     ) {
-        self(user_data, status, made.flatten().map_or(ptr::null_mut(), out::given), err);
+        self(user_data, status, made.flatten().map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct Ready<O, W, M> {
     pub(crate) limits: (Limit, CancelToken),
     /// The key for errors that name none.
     pub(crate) key: String,
-    /// Whether the call writes that key. If the time limit ends the call, the write may still have been applied.
+    /// Whether the call writes that key. If the timeout ends the call, the write may still have been applied.
     pub(crate) writes: bool,
     /// It becomes a future when nothing can fail any more.
     pub(crate) work: W,
@@ -98,13 +98,14 @@ where
                     panic_for_a_test(op, "callback");
                     Ok(make(result?, owner))
                 });
-                let described = |failure| if writes { given_up(failure, limit, &key) } else { or_key(failure, key) };
+                let described =
+                    |failure| if writes { mark_timed_out_write(failure, limit, &key) } else { or_key(failure, key) };
                 match made {
                     Ok(made) => allow_signals(|| callback.call(user.data(), OK, Some(made), ptr::null_mut())),
                     Err(failure) => {
                         let status = failure.kind().into();
                         allow_signals(|| {
-                            callback.call(user.data(), status, None, out::given(described(failure).into()))
+                            callback.call(user.data(), status, None, out::into_raw(described(failure).into()))
                         });
                     }
                 }

@@ -21,8 +21,8 @@ use crate::common::executor::events::{After, Events, Handler};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 
-/// Implements a function that starts a subscription. `start` checks the other arguments and subscribes. If anything fails,
-/// `callback` never runs, and `user_free` has run before this returns.
+/// Implements a function that starts a subscription. `start` checks the other arguments and subscribes. If anything
+/// fails, `callback` never runs, and `user_free` has run before this returns.
 pub(crate) fn listen<C>(
     op: &'static str,
     callback: Option<C>,
@@ -44,9 +44,9 @@ pub(crate) fn listen<C>(
 /// Starts a subscription that runs `call` with the `user_data` and each event. `give` receives the subscription before
 /// the first callback.
 ///
-/// It ends when it is cancelled, when the client is closed (no further callback begins then), and when the source ends or
-/// fails with Closed.
-/// The client's handle may be freed earlier, because the source keeps alive what it needs of the client.
+/// It ends when it is cancelled, when the client is closed (no further callback begins then), and when the source ends
+/// or fails with Closed. The client's handle may be freed earlier, because the source keeps alive what it needs of the
+/// client.
 ///
 /// # Errors
 /// ResourceExhausted if the system provides no thread. `user` has then been dropped.
@@ -76,10 +76,10 @@ pub(crate) fn subscribe<E: Send + 'static>(
         stream.notify_loop(|| woken.wake()).await;
         Ok(())
     });
-    // Fails when the subscription has ended, or when the client gives up what is in flight. Cancelling again does
+    // Fails when the subscription has ended, or when the client abandons the calls in flight. Cancelling again does
     // nothing.
-    let complete = move |given_up: Result<()>| {
-        if given_up.is_err() {
+    let complete = move |result: Result<()>| {
+        if result.is_err() {
             events.cancel();
         }
     };

@@ -1,4 +1,4 @@
-//! The pointer that C passes with a callback. It is given back exactly once.
+//! The pointer that C passes with a callback. It is freed exactly once.
 
 use std::ffi::c_void;
 

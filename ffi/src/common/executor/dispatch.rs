@@ -128,8 +128,8 @@ impl Queue {
         self.lock().waiters.iter().for_each(Thread::unpark);
     }
 
-    /// Waits until this thread is woken, or for less. A condition variable would hold the lock, which the runtime needs,
-    /// at moments when a signal handler can run.
+    /// Waits until this thread is woken, or for less. A condition variable would hold the lock, which the runtime
+    /// needs, at moments when a signal handler can run.
     fn wait<'a>(&'a self, mut state: MutexGuard<'a, State>, timeout: Duration) -> MutexGuard<'a, State> {
         let current = thread::current();
         state.waiters.push(current.clone());

@@ -121,8 +121,8 @@ impl Events {
             return Err(failed(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
         }
         self.cancel();
-        // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the application
-        // to dispatch. Otherwise that thread ends it.
+        // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the
+        // application to dispatch. Otherwise that thread ends it.
         self.end(self.lock());
         let timeout = match limit {
             Limit::After(duration) => duration,

@@ -62,7 +62,7 @@ macro_rules! losable {
 
 losable!(Lock, Leadership, Lease);
 
-/// Waits until it is no longer held. If it is still held at the time limit, that is a status, not an error.
+/// Waits until it is no longer held. If it is still held at the timeout, that is a status, not an error.
 pub(crate) fn wait_lost<T: Losable>(
     op: &'static str,
     shared: Arc<HeldShared<T>>,

@@ -73,8 +73,7 @@ impl<T: Owned> OwnedHandle<T> {
     }
 }
 
-/// A held lock. It lives until it is unlocked, freed or lost; the time limit of the call that acquired it does not
-/// matter.
+/// A held lock. It lives until it is unlocked, freed or lost; the timeout of the call that acquired it does not matter.
 ///
 /// Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_lock(pub(crate) OwnedHandle<Lock>);
@@ -97,7 +96,7 @@ impl gocore_etcd_lock {
     }
 }
 
-/// A leadership. It lives until it is resigned, freed or lost; the time limit of the call that won it does not matter.
+/// A leadership. It lives until it is resigned, freed or lost; the timeout of the call that won it does not matter.
 ///
 /// Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_leadership(pub(crate) OwnedHandle<Leadership>);
@@ -125,7 +124,7 @@ pub(crate) fn acquisition<T: 'static>(
     if !once {
         return Box::pin(waiting);
     }
-    let taken = move || failed(ErrorKind::DeadlineExceeded, op, "somebody else has it");
+    let taken = move || failed(ErrorKind::DeadlineExceeded, op, "it has another owner");
     Box::pin(async move { trying.await?.ok_or_else(taken) })
 }
 

@@ -13,7 +13,7 @@ use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
 
-use crate::common::args::{handle, limit, lossy_text};
+use crate::common::args::{handle, limit, lossy_string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::listen;
 use crate::common::callback::user_data::UserData;
@@ -25,7 +25,7 @@ use crate::config::manager::{
 };
 use crate::config::source::document;
 
-/// Receives the previous and the new configuration in force, as JSON text. Both are borrowed for the call.
+/// Receives the previous and the new configuration, as a JSON string. Both are borrowed for the call.
 pub type gocore_etcd_config_manager_change_callback =
     Option<extern "C" fn(user_data: *mut c_void, old_json: *const c_char, new_json: *const c_char)>;
 
@@ -34,14 +34,14 @@ pub type gocore_etcd_config_manager_change_callback =
 pub type gocore_etcd_config_manager_error_callback =
     Option<extern "C" fn(user_data: *mut c_void, problem: *const gocore_etcd_error)>;
 
-/// Runs `callback` whenever the configuration in force changes, no matter which call or watch has changed it.
+/// Runs `callback` whenever the active configuration changes, no matter which call or watch has changed it.
 /// `*subscription` is the subscription.
 ///
 /// A slow callback receives several changes as one. The subscription ends with gocore_etcd_config_manager_reset and
 /// when the manager is freed; `user_free` runs then.
 ///
-/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
-/// by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
 /// thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_on_change(
@@ -76,10 +76,10 @@ thread_local! {
     static CHANGING: RefCell<Option<ForkGuarded<Weak<Managed>>>> = const { RefCell::new(None) };
 }
 
-/// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`. The
-/// configuration stays in force. The callbacks of gocore_etcd_config_manager_on_error receive an error with the status
-/// INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is in force. Returns false
-/// outside of such a callback.
+/// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`.
+/// The configuration stays active. The callbacks of gocore_etcd_config_manager_on_error receive an error with the
+/// status INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is active. Returns
+/// false outside of such a callback.
 ///
 /// Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
 /// Since 0.3.
@@ -87,7 +87,7 @@ thread_local! {
 pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
     let op = "config.on_change";
     let reported = shielded(op, || {
-        let why = lossy_text(op, "why", why)?;
+        let why = lossy_string(op, "why", why)?;
         let managed = CHANGING.with_borrow(|managed| managed.as_ref()?.get(op).ok()?.upgrade());
         Ok(managed.inspect(|managed| managed.report(managed.engine.handler_failed(&why))).is_some())
     });
@@ -95,15 +95,15 @@ pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_c
 }
 
 /// Runs `callback` with each error that occurs while the configuration is watched: a source cannot be read, or the
-/// validator refused a configuration. The configuration in force stays, and the watch continues. `*subscription` is the
+/// validator refused a configuration. The active configuration stays, and the watch continues. `*subscription` is the
 /// subscription.
 ///
 /// Errors that gocore_etcd_config_manager_read and gocore_etcd_config_manager_write return are not reported here. For a
 /// slow callback at most 64 errors are kept, and the oldest are dropped; the log has all of them. The subscription ends
 /// as for gocore_etcd_config_manager_on_change.
 ///
-/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
-/// by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+/// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
 /// thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_on_error(
@@ -141,7 +141,7 @@ fn errors(errors: broadcast::Receiver<Error>) -> impl Stream<Item = Result<Error
 ///
 /// The other parameters are those of gocore_etcd_config_manager_read. The validator runs where callbacks run.
 ///
-/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
 /// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
 /// Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
 /// runs. Since 0.2.
@@ -167,9 +167,9 @@ pub extern "C" fn gocore_etcd_config_manager_read_async(
 /// The other parameters are those of gocore_etcd_config_manager_write. The validator runs where callbacks run.
 ///
 /// Ownership: borrows `manager`, which may be freed at once; `json` is only read during the call; the callback owns its
-/// error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
-/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.2.
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_write_async(
     manager: *mut gocore_etcd_config_manager,
@@ -192,10 +192,10 @@ pub extern "C" fn gocore_etcd_config_manager_write_async(
 /// this returns.
 ///
 /// The other parameters are those of gocore_etcd_config_manager_update. `change` and the validator run where callbacks
-/// run; `change` receives the same `user_data` as `callback`. If the time limit ends the call while `change` runs,
+/// run; `change` receives the same `user_data` as `callback`. If the timeout ends the call while `change` runs,
 /// `callback` may run at the same time.
 ///
-/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+/// Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
 /// `user_free` when neither `change` nor `callback` will run again, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
 /// After an error neither of them ever runs. Since 0.2.
@@ -210,7 +210,8 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let user = Arc::new(UserData::new(user_data, user_free));
-    // `done` alone owns it: a clone that is dropped here could run `user_free` in this call, after the callback has run.
+    // `done` alone owns it: a clone that is dropped here could run `user_free` in this call, after the callback has
+    // run.
     let shared = Arc::downgrade(&user);
     let done = callback.map(|callback| Done { callback, user });
     begin("config.update_async", done, (ptr::null_mut(), None), err, |op| {
@@ -227,9 +228,9 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
 /// The other parameters are those of gocore_etcd_config_manager_start_watch. The validator runs where callbacks run.
 ///
 /// Ownership: borrows `manager`, which may be freed at once, but then nothing is watched; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.2.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+/// error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
     manager: *mut gocore_etcd_config_manager,

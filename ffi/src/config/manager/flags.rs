@@ -9,7 +9,7 @@ use std::os::unix::ffi::OsStrExt;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::config::FlagOptions;
 
-use crate::common::args::{array, flag, handle, must_be_zero, optional_text, text};
+use crate::common::args::{array, flag, handle, must_be_zero, optional_string, string};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
@@ -23,8 +23,8 @@ pub struct gocore_etcd_config_flag {
     pub path: *const c_char,
     /// Its description. NULL: none.
     pub description: *const c_char,
-    /// 1: hide the default of the value, or of all values below it. That also happens without this if the path contains a
-    /// word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query.
+    /// 1: hide the default of the value, or of all values below it. That also happens without this if the path contains
+    /// a word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query.
     pub secret: i32,
     /// Must be zero.
     pub reserved: i32,
@@ -39,8 +39,8 @@ impl AsRef<OsStr> for Argument<'_> {
     }
 }
 
-/// Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were given
-/// take precedence over environment variables, overlays, the base and the defaults. They are never written.
+/// Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were
+/// given take precedence over environment variables, overlays, the base and the defaults. They are never written.
 ///
 /// `*argc` and `argv` are changed: the name of the program and all other arguments remain, in their order, followed by
 /// NULL. Among them are --help and unknown flags. Nothing after "--" is a flag. After an error nothing has changed.
@@ -68,9 +68,9 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
         let manager = handle(op, "manager", manager)?;
         let mut options = FlagOptions::new();
         for given in array(op, "flags", flags, flags_len)? {
-            let path = text(op, "flags.path", given.path)?;
+            let path = string(op, "flags.path", given.path)?;
             must_be_zero(op, "flags.reserved", given.reserved)?;
-            if let Some(description) = optional_text(op, "flags.description", given.description)? {
+            if let Some(description) = optional_string(op, "flags.description", given.description)? {
                 options = options.describe(path, description);
             }
             if flag(op, "flags.secret", given.secret)? {
@@ -96,7 +96,7 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
             unsafe { argc.write(parsed.rest.len() as c_int + 1) };
         }
         if let Some(help) = help {
-            help.give_text(CString::new(parsed.help.replace('\0', "\\0")).unwrap_or_default());
+            help.give_string(CString::new(parsed.help.replace('\0', "\\0")).unwrap_or_default());
         }
         Ok(OK)
     })

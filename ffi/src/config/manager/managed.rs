@@ -1,4 +1,4 @@
-//! The configuration engine of the core for programs in C: documents as JSON text, the program's validator, and the
+//! The configuration engine of the core for programs in C: documents as a JSON string, the program's validator, and the
 //! errors of the watch.
 
 use std::ffi::{CStr, c_char, c_void};
@@ -17,7 +17,7 @@ use super::changer::Changer;
 use crate::common::background::{Background, Pending, Running};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::given_up;
+use crate::common::entry_point::mark_timed_out_write;
 use crate::common::executor::Member;
 use crate::common::executor::events::Events;
 use crate::config::source::json;
@@ -60,7 +60,7 @@ impl Validator {
         if allow_signals(|| validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_WHY)) {
             return Ok(());
         }
-        // Ends the text, whatever the validator has written.
+        // Ends the string, whatever the validator has written.
         why[MAX_WHY - 1] = 0;
         let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
         Err(if why.is_empty() { "the validator gave no reason".to_owned() } else { why.into_owned() })
@@ -183,7 +183,7 @@ impl Managed {
         self.decide(op, Limit::Never, candidate)
     }
 
-    /// As [`Managed::read`], before a watch. Without a limit, it waits until the base can be reached.
+    /// As [`Managed::read`], before a watch. Without a timeout, it waits until the base can be reached.
     fn read_to_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
         let engine = self.engine.clone();
         let read = async move { engine.read_to_watch(limit == Limit::Never).await };
@@ -210,7 +210,7 @@ impl Managed {
             let given = self.engine.given();
             let Some(document) = change(given.value()) else { return Ok(()) };
             match self.write_to(op, left(limit, begun), given, document?, true) {
-                // Somebody else has succeeded.
+                // Another client has succeeded.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
             }
@@ -235,10 +235,10 @@ impl Managed {
             return Err(candidate.refuse(why));
         }
         let left = left(limit, begun);
-        self.decide(op, left, candidate).map_err(|error| given_up(error, left, &self.name))
+        self.decide(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
     }
 
-    /// Validates a candidate and puts it in force.
+    /// Validates a candidate and applies it.
     fn decide(&self, op: &'static str, limit: Limit, candidate: Candidate<Json>) -> Result<()> {
         let merged = Json::from(json(candidate.document()));
         let checked = self.validator.check(&merged);
@@ -276,7 +276,7 @@ impl Managed {
             let changed = change.change(&self.background, given.value().clone());
             let Some(document) = changed.await else { return Ok(()) };
             match self.write_to_async(&given, document?, true).await {
-                // Somebody else has succeeded.
+                // Another client has succeeded.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
             }
@@ -328,14 +328,14 @@ impl Managed {
     pub(crate) fn watch(self: &Arc<Self>, op: &'static str, give: impl FnOnce(Arc<Events>)) -> Result<()> {
         let candidates = stream::unfold(self.engine.watch()?, |mut watch| async { Some((watch.next().await, watch)) });
         let managed = self.clone();
-        let nobody = UserData::new(ptr::null_mut(), None);
+        let user = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
             let _blocked = BlockedSignals::new();
             if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Limit::Never, candidate)) {
                 managed.report(error);
             }
         };
-        self.subscribe(op, candidates, nobody, call, give)
+        self.subscribe(op, candidates, user, call, give)
     }
 
     /// Starts a subscription that also ends when the client is closed. Neither a file nor the engine notices that by

@@ -9,7 +9,7 @@ use gocore_etcd_core::config::engine::{SavedDefaults, Setup};
 use gocore_etcd_core::{Document, Result, Source};
 
 use super::gocore_etcd_config_manager_settings;
-use crate::common::args::{array, flag, handle, input, must_be_zero, optional_handle, optional_text};
+use crate::common::args::{array, flag, handle, input, must_be_zero, optional_handle, optional_string};
 use crate::common::background::Background;
 use crate::config::source::{SourceShared, document};
 
@@ -23,7 +23,7 @@ pub(super) fn read(
     let overlays = array(op, "settings.overlays", given.overlays, given.overlays_len)?;
     let overlays: Result<Vec<_>> = overlays.iter().map(|one| handle(op, "settings.overlays", *one)).collect();
     let overlays = overlays?;
-    let text = |argument, text| optional_text(op, argument, text).map(Option::unwrap_or_default);
+    let text = |argument, text| optional_string(op, argument, text).map(Option::unwrap_or_default);
     let values = |argument, json: *const c_char| match json.is_null() {
         true => Ok(Document::default()),
         false => document(op, argument, json),
@@ -39,7 +39,7 @@ pub(super) fn read(
         overlays: overlays.iter().map(as_source).collect(),
         overrides: values("settings.overrides", given.overrides)?,
         environment: flag(op, "settings.environment", given.environment)?,
-        environment_prefix: optional_text(op, "settings.environment_prefix", given.environment_prefix)?
+        environment_prefix: optional_string(op, "settings.environment_prefix", given.environment_prefix)?
             .map(str::to_owned),
         is_typed: false,
         strict: flag(op, "settings.strict", given.strict)?,

@@ -1,11 +1,11 @@
 //! Configuration manager: typed values
 //!
-//! A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so the
-//! values of one snapshot belong together.
+//! A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so
+//! the values of one snapshot belong together.
 //!
 //! A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host". Names match
-//! without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an integer
-//! as a string. Errors name the path, never the value, which may be a secret.
+//! without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an
+//! integer as a string. Errors name the path, never the value, which may be a secret.
 
 use std::ffi::{CString, c_char};
 use std::ptr;
@@ -15,7 +15,7 @@ use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 
-use crate::common::args::{Handle, getter, shared_getter, text};
+use crate::common::args::{Handle, getter, shared_getter, string};
 use crate::common::entry_point::{OK, enter_unshared};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, Plain};
@@ -30,16 +30,16 @@ const OP: &str = "config.get";
 /// read it at once.
 pub struct gocore_etcd_config_snapshot(Document);
 
-/// A snapshot of the configuration in force. Before the first read, of the defaults.
+/// A snapshot of the active configuration. Before the first read, of the defaults.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads: any;
-/// never waits. Errors: none; NULL in a forked child. Since 0.3.
+/// Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads:
+/// any; never waits. Errors: none; NULL in a forked child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
     shared_getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
-        Ok(shared) => out::given(gocore_etcd_config_snapshot(shared.managed.engine.given().document())),
+        Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.managed.engine.given().document())),
         Err(_) => ptr::null_mut(),
     })
 }
@@ -70,7 +70,7 @@ fn get(
     read: impl FnOnce(&Document, &str) -> Result<()>,
 ) -> Result<gocore_etcd_status> {
     let missing = || Err(invalid(OP, "snapshot", "must not be NULL"));
-    let path = text(OP, "path", path)?;
+    let path = string(OP, "path", path)?;
     getter(snapshot, None, |snapshot| Some(read(&snapshot.0, path))).unwrap_or_else(missing).map(|()| OK)
 }
 
@@ -91,8 +91,8 @@ fn malformed(path: &str, why: &str) -> Error {
 
 /// Reads the integer at `path`. `*value` (which may be NULL) is the integer.
 ///
-/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; NOT_FOUND
-/// if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// NOT_FOUND if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_snapshot_get_int(
     snapshot: *const gocore_etcd_config_snapshot,
@@ -145,8 +145,8 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_bool(
     get_plain((snapshot, path), value, err, typed_at)
 }
 
-/// Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is the
-/// duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
+/// Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is
+/// the duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
 ///
 /// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
 /// gocore_etcd_config_snapshot_get_int. Since 0.3.
@@ -184,8 +184,9 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_len(
 
 /// Reads the string at `path`. `*value` is a copy of it.
 ///
-/// Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any; never
-/// waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since 0.3.
+/// Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any;
+/// never waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since
+/// 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_snapshot_get_string(
     snapshot: *const gocore_etcd_config_snapshot,
@@ -197,7 +198,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_string(
         let out = Out::new(OP, "value", value)?;
         get(snapshot, path, |document, path| {
             let string = CString::new(typed_at::<String>(document, path)?);
-            string.map(|string| out.give_text(string)).map_err(|_| malformed(path, "the string contains NUL"))
+            string.map(|string| out.give_string(string)).map_err(|_| malformed(path, "the string contains NUL"))
         })
     })
 }

@@ -38,7 +38,7 @@ pub type gocore_etcd_config_watch_callback = Option<
 /// Cost: at most one request for every 1,000 values at first. After that, changes cost no request, and a deletion costs
 /// one.
 ///
-/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
 /// After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
@@ -99,12 +99,12 @@ pub type gocore_etcd_config_save_callback = Option<
 /// As gocore_etcd_config_source_load, without waiting: `callback` runs exactly once with the result, possibly before
 /// this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_load. At the time limit the callback receives
+/// The other parameters are those of gocore_etcd_config_source_load. At the timeout the callback receives
 /// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
 /// Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+/// freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+/// never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
 /// callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_load_async(
@@ -128,13 +128,13 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
 /// As gocore_etcd_config_source_save, without waiting: `callback` runs exactly once with the result, possibly before
 /// this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback receives
+/// The other parameters are those of gocore_etcd_config_source_save. At the timeout the callback receives
 /// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
 /// Ownership: borrows `source`, which may be freed at once; `json` and `options` are only read during the call; the
-/// callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an
-/// error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
-/// system provides no thread. After an error the callback never runs. Since 0.2.
+/// callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error;
+/// the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system
+/// provides no thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_save_async(
     source: *mut gocore_etcd_config_source,
@@ -159,13 +159,13 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
 /// As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
 /// possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback
-/// receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+/// The other parameters are those of gocore_etcd_config_source_save. At the timeout the callback receives
+/// DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
 ///
 /// Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
-/// given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
-/// any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+/// never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+/// callback never runs. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_save_from_async(
     source: *mut gocore_etcd_config_source,

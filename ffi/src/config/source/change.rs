@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::ConfigChange;
 
 use crate::common::args::getter;
-use crate::common::out::{self, Plain, Text};
+use crate::common::out::{self, BorrowedString, Plain};
 use crate::config::source::json;
 
 /// One change of a watched document.
@@ -22,7 +22,7 @@ pub struct gocore_etcd_config_change(Arc<Changed>);
 struct Changed {
     json: Option<CString>,
     revision: i64,
-    paths: Vec<Text>,
+    paths: Vec<BorrowedString>,
 }
 
 impl From<ConfigChange> for gocore_etcd_config_change {
@@ -32,9 +32,9 @@ impl From<ConfigChange> for gocore_etcd_config_change {
     }
 }
 
-/// The whole document after the change, as JSON text. NULL if no document is stored.
+/// The whole document after the change, as a JSON string. NULL if no document is stored.
 ///
-/// Ownership: text that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: a string that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_json(change: *const gocore_etcd_config_change) -> *const c_char {
     getter(change, ptr::null(), |change| change.0.json.as_ref().map_or(ptr::null(), |json| json.as_ptr()))
@@ -61,8 +61,8 @@ pub extern "C" fn gocore_etcd_config_change_len(change: *const gocore_etcd_confi
 /// The lower-case dotted path of the changed value at `index`, such as "server.port", or NULL beyond the last. The
 /// paths are sorted. `*len` (which may be NULL) is the length.
 ///
-/// Ownership: UTF-8 text that lives as long as `change`. It ends with NUL, and contains further NULs only if another
-/// program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: a UTF-8 string that lives as long as `change`. It ends with NUL, and contains further NULs only if
+/// another program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_path(
     change: *const gocore_etcd_config_change,
@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_config_change_path(
 pub extern "C" fn gocore_etcd_config_change_clone(
     change: *const gocore_etcd_config_change,
 ) -> *mut gocore_etcd_config_change {
-    getter(change, ptr::null_mut(), |change| out::given(gocore_etcd_config_change(change.0.clone())))
+    getter(change, ptr::null_mut(), |change| out::into_raw(gocore_etcd_config_change(change.0.clone())))
 }
 
 /// Frees a change from gocore_etcd_config_change_clone. Changes that a callback borrows must not be freed. NULL is

@@ -14,7 +14,7 @@ use crate::common::args::{getter, handle, limit};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain, Text};
+use crate::common::out::{self, BorrowedString, Out, Plain};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// The run holds the lock and has no result yet.
@@ -40,9 +40,9 @@ fn state_number(state: JobState) -> i32 {
 ///
 /// Ownership: borrowed from its listing. Threads: any number may read it at once.
 pub struct gocore_etcd_job {
-    name: Text,
-    reason: Text,
-    host: Text,
+    name: BorrowedString,
+    reason: BorrowedString,
+    host: BorrowedString,
     value: Job,
 }
 
@@ -101,7 +101,7 @@ pub type gocore_etcd_jobs_callback = Option<
 ///
 /// The other parameters are those of gocore_etcd_jobs_list.
 ///
-/// Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
 /// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
 /// never runs. Since 0.3.

@@ -23,7 +23,7 @@ use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_r
 /// subscription has ended.
 ///
 /// Ownership: borrows `registration`, which it does not keep registered; the caller frees `*subscription` (which ends
-/// it) and `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+/// it) and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_on_state(
@@ -46,10 +46,10 @@ pub extern "C" fn gocore_etcd_registration_on_state(
 /// The other parameters are those of gocore_etcd_registration_update.
 ///
 /// Ownership: borrows `registration`, which may be freed at once: it is then deregistered after the change; `update` is
-/// only read during the call; the callback owns its error; `user_data` is given back by `user_free` after the callback,
-/// or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT:
-/// nothing changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an
-/// error the callback never runs. Since 0.2.
+/// only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing
+/// changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an error the
+/// callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update_async(
     registration: *mut gocore_etcd_registration,
@@ -75,15 +75,16 @@ pub extern "C" fn gocore_etcd_registration_update_async(
     })
 }
 
-/// As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
+/// As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
 ///
 /// The other parameters are those of gocore_etcd_registration_pause.
 ///
-/// Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered; the
-/// callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an error;
-/// the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if
-/// the system provides no thread: the instance is removed nevertheless. After an error the callback never runs. Since 0.2.
+/// Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered;
+/// the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
+/// error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes;
+/// RESOURCE_EXHAUSTED if the system provides no thread: the instance is removed nevertheless. After an error the
+/// callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause_async(
     registration: *mut gocore_etcd_registration,
@@ -100,13 +101,13 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     })
 }
 
-/// As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
+/// As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
 ///
 /// The other parameters are those of gocore_etcd_registration_resume.
 ///
 /// Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
-/// `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
 /// Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_resume_async(
@@ -130,9 +131,9 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
 /// The other parameters are those of gocore_etcd_registration_deregister.
 ///
 /// Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
-/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.2.
+/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_deregister_async(
     registration: *mut gocore_etcd_registration,

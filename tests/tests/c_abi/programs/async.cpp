@@ -108,7 +108,7 @@ static void throw_in_handler(etcd::Client &client, const char *what)
     client.lock("async/throws", options).unlock();
 }
 
-/// An exception of a handler is logged. If nobody subscribes to the log, it is printed on stderr, which programs.rs
+/// An exception of a handler is logged. If the log has no subscriber, it is printed on stderr, which programs.rs
 /// checks. The lock that the handler was given is released.
 static void throws(etcd::Client &client)
 {

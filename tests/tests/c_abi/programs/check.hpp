@@ -60,7 +60,7 @@ private:
 };
 
 /// The values that a handler received, in order.
-template <typename T> class Told {
+template <typename T> class Received {
 public:
     void add(T value)
     {

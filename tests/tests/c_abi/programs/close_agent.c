@@ -2,7 +2,7 @@
  * the result. */
 #include "check.h"
 
-static int told, returned;
+static int reported, returned;
 
 static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
 {
@@ -10,7 +10,7 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
     (void)leadership;
     puts("{\"event\":\"leading\"}");
     fflush(stdout);
-    while (!__atomic_load_n(&told, __ATOMIC_ACQUIRE))
+    while (!__atomic_load_n(&reported, __ATOMIC_ACQUIRE))
         usleep(1000);
     /* Longer than the 5 s for which closing waits for an unavailable etcd. */
     sleep(6);
@@ -22,7 +22,7 @@ static void on_stop(void *user_data, int64_t token)
 {
     (void)user_data;
     (void)token;
-    __atomic_store_n(&told, 1, __ATOMIC_RELEASE);
+    __atomic_store_n(&reported, 1, __ATOMIC_RELEASE);
 }
 
 static void on_free(void *user_data)

@@ -58,7 +58,7 @@ int main(int argc, char **argv)
     options.if_revision = first;
     CHECK(thrown_by([&] { source.rollback(1, options); }) == GOCORE_ETCD_STATUS_CONFLICT);
     {
-        Told<std::string> applied;
+        Received<std::string> applied;
         etcd::ConfigManagerSettings settings;
         settings.source = &source;
         settings.defaults = R"({"zip": ""})";

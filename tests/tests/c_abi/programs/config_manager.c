@@ -266,7 +266,7 @@ static void freed_inside_a_callback(void)
 
 static int changing;
 
-/* Ends a little later than the update, which has a time limit. */
+/* Ends a little later than the update, which has a timeout. */
 static void is_slow(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     (void)json;

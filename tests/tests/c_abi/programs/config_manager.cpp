@@ -82,7 +82,7 @@ static void read_and_written()
 static void followed(etcd::Client &client)
 {
     const Directory directory;
-    Told<std::string> old_one, new_one, problem;
+    Received<std::string> old_one, new_one, problem;
     const auto has = [](std::string_view part) {
         return [=](const std::string &text) { return text.find(part) != std::string::npos; };
     };
@@ -163,7 +163,7 @@ static void an_update_fails_with_its_function()
     }
     etcd::Error error;
     CHECK(!manager.update(sold_out, error) && is_sold_out(error));
-    Told<etcd::Error> results;
+    Received<etcd::Error> results;
     manager.update_async(sold_out, 0s, [&](const etcd::Error &result) { results.add(result); });
     CHECK(is_sold_out(results.nth(0)));
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };

@@ -3,7 +3,7 @@
 
 static struct record record;
 
-/* Checks that a refused document is refused with this text in the message. */
+/* Checks that a refused document is refused with this string in the message. */
 static void refused(gocore_etcd_config_source *source, const char *json, const char *why)
 {
     gocore_etcd_error *err;

@@ -1,7 +1,7 @@
 // Configuration sources in C++: documents are loaded, saved under conditions and watched, and copies of changes are
 // kept.
 #include "check.hpp"
-#include "nobody.h"
+#include "unreachable.h"
 
 #include <filesystem>
 #include <fstream>
@@ -10,8 +10,8 @@
 
 /// The changes and problems that a watch has reported.
 struct Seen {
-    Told<etcd::ConfigChange> changes;
-    Told<std::string> problems;
+    Received<etcd::ConfigChange> changes;
+    Received<std::string> problems;
 
     auto handler()
     {
@@ -78,23 +78,23 @@ static void watched(etcd::Client &client)
 
 static void without_blocking(etcd::Client &client)
 {
-    Counter told;
+    Counter reported;
     auto source = client.config_source("cpp-async");
     source.save_async(R"({"a": 1})", {}, [&](int64_t revision, const etcd::Error &error) {
         CHECK(revision > 0 && !error);
-        told.add();
+        reported.add();
     });
-    told.until(1);
+    reported.until(1);
     source.load_async(0s, [&](etcd::ConfigDocument document, const etcd::Error &error) {
         CHECK(document.json == R"({"a":1})" && document.revision > 0 && !error);
-        told.add();
+        reported.add();
     });
-    told.until(2);
+    reported.until(2);
     client.config_source("cpp-absent").load_async(0s, [&](const etcd::ConfigDocument &document, const etcd::Error &error) {
         CHECK(document.json.empty() && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND);
-        told.add();
+        reported.add();
     });
-    told.until(3);
+    reported.until(3);
     CHECK(thrown_by([&] { source.save_async("[", {}, [](int64_t, const etcd::Error &) { std::abort(); }); }) ==
           GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
@@ -125,7 +125,7 @@ static void in_a_file()
 static void lazy()
 {
     etcd::Config config;
-    config.endpoints = {nobody("")};
+    config.endpoints = {unreachable_endpoint("")};
     config.lazy = true;
     config.request_timeout = 200ms;
     auto client = etcd::Client::connect(config);

@@ -1,7 +1,7 @@
 /* Connecting with settings of which each is valid, but not with the others. A generated program (walk.rs) tests each
  * argument and field alone. */
 #include "check.h"
-#include "nobody.h"
+#include "unreachable.h"
 
 int main(int argc, char **argv)
 {
@@ -28,7 +28,7 @@ int main(int argc, char **argv)
     tls.ca_pem_len = 1;
     REFUSED("config.tls.ca", gocore_etcd_client_connect(&config, &client, &err));
 
-    endpoint = nobody("");
+    endpoint = unreachable_endpoint("");
     fresh.dial_timeout_ms = 300;
     EXPECT(UNAVAILABLE, gocore_etcd_client_connect(&fresh, &client, &err));
     CHECK(client == NULL);

@@ -1,4 +1,4 @@
-/* A user who may not read anything. Every callback that can receive a problem is told so.
+/* A user who may not read anything. Every callback that can receive a problem is notified.
  * `denied ENDPOINT USER PASSWORD` */
 #include "record.h"
 
@@ -63,14 +63,14 @@ int main(int argc, char **argv)
     EXPECT(OK, gocore_etcd_client_connect(&config, &client, &err));
     for (n = 0; n < 6; n++)
         record_init(&records[n]);
-#define TELL(n) &records[n], on_free, &subscriptions[n], &err
-    EXPECT(OK, gocore_etcd_kv_watch(client, "k", 1, NULL, on_update, TELL(0)));
-    EXPECT(OK, gocore_etcd_election_observe(client, "e", on_leader, TELL(1)));
-    EXPECT(OK, gocore_etcd_discovery_watch(client, "s", on_event, TELL(2)));
+#define RECORDED(n) &records[n], on_free, &subscriptions[n], &err
+    EXPECT(OK, gocore_etcd_kv_watch(client, "k", 1, NULL, on_update, RECORDED(0)));
+    EXPECT(OK, gocore_etcd_election_observe(client, "e", on_leader, RECORDED(1)));
+    EXPECT(OK, gocore_etcd_discovery_watch(client, "s", on_event, RECORDED(2)));
     EXPECT(OK, gocore_etcd_discovery_view(client, "s", &view, &err));
-    EXPECT(OK, gocore_etcd_service_view_on_change(view, on_instances, TELL(3)));
+    EXPECT(OK, gocore_etcd_service_view_on_change(view, on_instances, RECORDED(3)));
     EXPECT(OK, gocore_etcd_config_source_open(client, "c", NULL, &source, &err));
-    EXPECT(OK, gocore_etcd_config_source_watch(source, on_config, TELL(4)));
+    EXPECT(OK, gocore_etcd_config_source_watch(source, on_config, RECORDED(4)));
     EXPECT(OK, gocore_etcd_election_candidacy(client, "e", "me", NULL, on_state, &records[5], on_free, &candidacy, &err));
     for (n = 0; n < 6; n++)
         until_state(&records[n], GOCORE_ETCD_STATUS_PERMISSION_DENIED);

@@ -96,7 +96,7 @@ static void watched(gocore_etcd_client *client)
     static const struct {
         int32_t kind;
         const char *text;
-    } told[] = {{GOCORE_ETCD_SERVICE_ADDED, "one 10.0.0.5:8080"},
+    } reported[] = {{GOCORE_ETCD_SERVICE_ADDED, "one 10.0.0.5:8080"},
                 {GOCORE_ETCD_SERVICE_MODIFIED, "one new 10.0.0.5:8080"},
                 {GOCORE_ETCD_SERVICE_REMOVED, "one new"}};
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
@@ -114,7 +114,7 @@ static void watched(gocore_etcd_client *client)
     deregistered(one);
     until_called(&record, 3);
     for (n = 0; n < 3; n++) {
-        CHECK(record.calls[n].state == told[n].kind && strcmp(record.calls[n].text, told[n].text) == 0);
+        CHECK(record.calls[n].state == reported[n].kind && strcmp(record.calls[n].text, reported[n].text) == 0);
         CHECK(n == 0 || record.calls[n].number > record.calls[n - 1].number);
     }
     end_subscription(subscription, &record);
@@ -231,7 +231,7 @@ static void picked(gocore_etcd_client *client)
     gocore_etcd_instance_free(failed);
     gocore_etcd_instance_free(made);
 
-    /* The view goes on showing the last instances. */
+    /* The view keeps showing the last instances. */
     CHECK(!gocore_etcd_service_view_keeps_last(view));
     deregistered(one);
     deregistered(two);

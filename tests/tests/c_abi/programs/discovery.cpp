@@ -27,22 +27,22 @@ static void found(etcd::Client &client)
     const auto names = client.services();
     CHECK(std::count(names.begin(), names.end(), "cpp/shop") == 1);
 
-    Told<etcd::Instances> later;
-    Told<std::vector<std::string>> named;
-    client.discover_async("cpp/shop", 0s, [&](etcd::Instances told, const etcd::Error &error) {
+    Received<etcd::Instances> later;
+    Received<std::vector<std::string>> named;
+    client.discover_async("cpp/shop", 0s, [&](etcd::Instances reported, const etcd::Error &error) {
         CHECK(!error);
-        later.add(std::move(told));
+        later.add(std::move(reported));
     });
     CHECK(later.nth(0).instances == instances.instances && later.nth(0).problems.size() == 1);
-    client.services_async(0s, [&](std::vector<std::string> told, const etcd::Error &) { named.add(std::move(told)); });
+    client.services_async(0s, [&](std::vector<std::string> reported, const etcd::Error &) { named.add(std::move(reported)); });
     CHECK(named.nth(0) == names);
     client.kv().remove("/go-core/services/cpp/shop/broken");
 }
 
 static void followed(etcd::Client &client)
 {
-    Told<etcd::ServiceEvent> events;
-    Told<size_t> counts;
+    Received<etcd::ServiceEvent> events;
+    Received<size_t> counts;
     const auto view = client.service_view("cpp/followed");
     view.wait_synced();
     CHECK(!view.pick() && view.instances().empty() && view.revision() > 0);

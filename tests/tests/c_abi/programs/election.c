@@ -1,7 +1,7 @@
 /* Elections over the C interface: campaigning, leading, resigning, and who leads. What leaderships share with locks is
  * tested in lock.c. */
 #include "electing.h"
-#include "nobody.h"
+#include "unreachable.h"
 
 static struct record record;
 
@@ -15,7 +15,7 @@ static void on_leader(void *user_data, const gocore_etcd_leader *leader, const g
 }
 
 /* Waits for this number of reports, and checks the last one. */
-static void told(int calls, int64_t token, const char *identity)
+static void expect_leader(int calls, int64_t token, const char *identity)
 {
     until_called(&record, calls);
     CHECK(record.calls[calls - 1].number == token && strcmp(record.calls[calls - 1].text, identity) == 0);
@@ -33,7 +33,7 @@ static void leader_is(gocore_etcd_client *client, const char *key, int64_t token
     gocore_etcd_leader_free(kept);
 }
 
-/* An observer is told of each leader, of times without one, and of an identity that is not UTF-8. */
+/* An observer is notified of each leader, of times without one, and of an identity that is not UTF-8. */
 static void observed(gocore_etcd_client *client)
 {
     const char *foreign = QUEUE("c/seen") "foreign";
@@ -45,26 +45,26 @@ static void observed(gocore_etcd_client *client)
 
     record_init(&record);
     EXPECT(OK, gocore_etcd_election_observe(client, "c/seen", on_leader, &record, on_free, &subscription, &err));
-    told(1, 0, "");
+    expect_leader(1, 0, "");
     CHECK(gocore_etcd_subscription_is_current(subscription));
     EXPECT(OK, gocore_etcd_election_leader(client, "c/seen", 0, &leader, &err));
     CHECK(leader == NULL);
     leadership = campaign(client, "/c/seen/", "one");
     token = gocore_etcd_leadership_token(leadership);
     CHECK(strcmp(gocore_etcd_leadership_key(leadership), "/go-core/elections/c/seen") == 0);
-    told(2, token, "one");
+    expect_leader(2, token, "one");
     EXPECT(OK, gocore_etcd_leadership_proclaim(leadership, "two \xc3\xa4", 0, &err));
-    told(3, token, "two \xc3\xa4");
+    expect_leader(3, token, "two \xc3\xa4");
     leader_is(client, "c/seen", token, "two \xc3\xa4", 6);
     EXPECT(OK, gocore_etcd_leadership_identity(leadership, &identity, &err));
     CHECK(strcmp(identity, "two \xc3\xa4") == 0);
     gocore_etcd_string_free(identity);
     EXPECT(OK, gocore_etcd_leadership_resign(leadership, 0, &err));
     gocore_etcd_leadership_free(leadership);
-    told(4, 0, "");
+    expect_leader(4, 0, "");
 
     put(client, foreign, "\xff");
-    told(5, 0, "");
+    expect_leader(5, 0, "");
     CHECK(record.calls[4].state == GOCORE_ETCD_STATUS_MALFORMED);
     EXPECT(MALFORMED, gocore_etcd_election_leader(client, "c/seen", 0, &leader, &err));
     CHECK(leader == NULL);
@@ -86,18 +86,18 @@ static void seen_from_a_leadership(gocore_etcd_client *client)
 
     record_init(&record);
     EXPECT(OK, gocore_etcd_leadership_observe(first, on_leader, &record, on_free, &subscription, &err));
-    told(1, gocore_etcd_leadership_token(first), "first");
+    expect_leader(1, gocore_etcd_leadership_token(first), "first");
     EXPECT(OK, gocore_etcd_leadership_resign(first, 0, &err));
-    told(2, 0, "");
+    expect_leader(2, 0, "");
     second = campaign(client, "c/own", "second");
     EXPECT(OK, gocore_etcd_leadership_leader(first, 0, &leader, &err));
     CHECK(gocore_etcd_leader_token(leader) == gocore_etcd_leadership_token(second));
     gocore_etcd_leader_free(leader);
     /* The observation continues after the leadership's handle was freed. */
     gocore_etcd_leadership_free(first);
-    told(3, gocore_etcd_leadership_token(second), "second");
+    expect_leader(3, gocore_etcd_leadership_token(second), "second");
     gocore_etcd_leadership_free(second);
-    told(4, 0, "");
+    expect_leader(4, 0, "");
     end_subscription(subscription, &record);
 }
 
@@ -165,11 +165,11 @@ static void led_and_lost(gocore_etcd_client *client)
     gocore_etcd_leadership_free(leadership);
 }
 
-/* While etcd is away, an observation is not current. */
+/* While etcd is unavailable, an observation is not current. */
 static void observed_from_afar(void)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
-    const char *endpoint = nobody("");
+    const char *endpoint = unreachable_endpoint("");
     gocore_etcd_subscription *subscription;
     gocore_etcd_client *client;
 

@@ -27,8 +27,8 @@ static void depose(etcd::Client &client, std::string_view key)
     CHECK(!queue.entries.empty() && client.kv().remove(queue.entries[0].key) == 1);
 }
 
-/// The leaders that an observer was told, or nobody, also for a problem.
-struct Seen : Told<std::optional<etcd::Leader>> {
+/// The leaders that an observer has received, or none, also for a problem.
+struct Seen : Received<std::optional<etcd::Leader>> {
     std::atomic<int> problems{0};
 
     /// Returns a handler that can only be moved.
@@ -184,7 +184,7 @@ static void working(etcd::Client &client)
 {
     Counter started, stopped;
     std::atomic<int> inside{0};
-    std::atomic<int64_t> last{0}, told{0};
+    std::atomic<int64_t> last{0}, reported{0};
     const auto held = std::make_shared<int>(7);
     {
         const auto start = [&, held](const etcd::Leadership &leadership) {
@@ -192,7 +192,7 @@ static void working(etcd::Client &client)
             last = leadership.token();
             leadership.put("/cpp/worked", "v");
             started.add();
-            while (told < leadership.token())
+            while (reported < leadership.token())
                 std::this_thread::sleep_for(1ms);
             inside--;
             // If the work throws, the exception is caught and means Run::again.
@@ -200,7 +200,7 @@ static void working(etcd::Client &client)
             return etcd::Run::done;
         };
         const auto run = client.run_as_leader("cpp/work", "works", {}, start, [&](int64_t token) {
-            told = token;
+            reported = token;
             stopped.add();
         });
         started.until(1);

@@ -1,5 +1,5 @@
-// The end of a client: one time limit covers all of it, and no handler runs afterwards. `finish ENDPOINT` prints
-// `ready` and waits for a line on stdin. Before the test writes it, it freezes etcd.
+// The end of a client: one timeout covers all of it, and no handler runs afterwards. `finish ENDPOINT` prints `ready`
+// and waits for a line on stdin. Before the test writes it, it freezes etcd.
 #include "check.hpp"
 
 #include <memory>

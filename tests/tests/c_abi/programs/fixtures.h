@@ -4,7 +4,7 @@
 #define FIXTURES_H
 
 #include "check.h"
-#include "nobody.h"
+#include "unreachable.h"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -445,7 +445,7 @@ static inline const char *const *secure(void)
 {
     static const char *endpoint;
     if (endpoint == NULL)
-        endpoint = nobody("https://");
+        endpoint = unreachable_endpoint("https://");
     return &endpoint;
 }
 

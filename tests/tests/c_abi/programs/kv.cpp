@@ -74,6 +74,23 @@ static void pages(etcd::Client &client)
     CHECK(thrown_by([&] { Range::prefix("/x").next_page(page); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
+static void a_binary_prefix_is_read_in_pages(etcd::Client &client)
+{
+    const auto shard = [](char number) { return "/shards/" + std::string{number, 0}; };
+    for (const std::string &key : {shard(1) + "a", shard(1) + "b", shard(2) + "a"})
+        client.kv().put(key, "");
+    std::optional<Range> range = Range::prefix(shard(1));
+    range->limit = 1;
+    std::vector<std::string> found;
+    while (range) {
+        const auto page = client.kv().list(*range);
+        found.push_back(page.entries.at(0).key);
+        range = range->next_page(page);
+    }
+    CHECK(found == (std::vector<std::string>{shard(1) + "a", shard(1) + "b"}));
+    CHECK(client.kv().remove(Range::prefix("/shards/")) == 3);
+}
+
 // A program may also set the key itself, and may use a range again for another prefix.
 static void by_hand(etcd::Client &client)
 {
@@ -114,22 +131,22 @@ static void previous(etcd::Client &client)
     CHECK(deleted.entries.size() == 1 && deleted.entries[0].value == "two" && deleted.revision > written.revision);
     CHECK(thrown_by([&] { kv.put_with_prev("", ""); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 
-    Counter told;
+    Counter reported;
     kv.put_with_prev_async("/v", "three", {}, [&](const etcd::PutResult &result, const etcd::Error &error) {
         CHECK(!error && !result.prev_kv && result.revision > deleted.revision);
-        told.add();
+        reported.add();
     });
-    told.until(1);
+    reported.until(1);
     kv.remove_with_prev_async("/v", {}, [&](const etcd::Listing &gone, const etcd::Error &error) {
         CHECK(!error && gone.entries.size() == 1);
-        told.add();
+        reported.add();
     });
-    told.until(2);
+    reported.until(2);
     kv.put_with_prev_async("/v", "", {77, {}}, [&](const etcd::PutResult &result, const etcd::Error &error) {
         CHECK(error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && result.revision == 0);
-        told.add();
+        reported.add();
     });
-    told.until(3);
+    reported.until(3);
 }
 
 static void branches(etcd::Kv kv)
@@ -288,6 +305,7 @@ int main(int, char **argv)
         client.kv().put(key, "v");
     pages(client);
     by_hand(client);
+    a_binary_prefix_is_read_in_pages(client);
     from_any_member(client);
     previous(client);
     keys_and_values(client);

@@ -53,7 +53,7 @@ static void kept_alive_and_released(gocore_etcd_client *client)
     until_keys_below(client, "/lease/", 0);
 }
 
-/* The owner of a lease is told that somebody has revoked it: at its next renewal, after a third of the TTL. */
+/* The owner of a lease is notified that somebody has revoked it: at its next renewal, after a third of the TTL. */
 static void lost(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription;

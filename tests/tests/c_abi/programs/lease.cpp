@@ -5,7 +5,7 @@
 
 static bool is_there(etcd::Client &client, const char *key) { return client.kv().get(key).has_value(); }
 
-/// The owner is told that somebody has revoked the lease: at the next renewal, after a third of the TTL.
+/// The owner is notified that somebody has revoked the lease: at the next renewal, after a third of the TTL.
 static void is_lost(etcd::Client &client)
 {
     auto lease = client.lease(9s);
@@ -33,29 +33,29 @@ static void by_id(etcd::Client &client)
     CHECK(thrown_by([&] { leases.renew(id); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     CHECK(thrown_by([&] { leases.grant(0s); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 
-    Counter told;
+    Counter reported;
     int64_t granted = 0;
     leases.grant_async(60s, {}, [&](int64_t number, const etcd::Error &error) {
         CHECK(!error);
         granted = number;
-        told.add();
+        reported.add();
     });
-    told.until(1);
+    reported.until(1);
     leases.renew_async(granted, {}, [&](etcd::Milliseconds ttl, const etcd::Error &error) {
         CHECK(!error && ttl == 60s);
-        told.add();
+        reported.add();
     });
-    told.until(2);
+    reported.until(2);
     leases.time_to_live_async(granted, true, {}, [&](const std::optional<etcd::LeaseInfo> &found, const etcd::Error &) {
         CHECK(found && found->keys.empty());
-        told.add();
+        reported.add();
     });
-    told.until(3);
+    reported.until(3);
     leases.revoke_async(granted, {}, [&](const etcd::Error &error) {
         CHECK(!error);
-        told.add();
+        reported.add();
     });
-    told.until(4);
+    reported.until(4);
     CHECK(!leases.time_to_live(granted));
 }
 

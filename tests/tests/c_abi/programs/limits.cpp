@@ -1,4 +1,4 @@
-// Time limits, as durations and as points in time, also if they have already passed.
+// Timeouts, as durations and as points in time, also if they have already passed.
 #include "check.hpp"
 
 #include <thread>
@@ -43,12 +43,12 @@ static void passed(etcd::Client &client, const etcd::Timeout &limit)
     CHECK(thrown_by([&] { return client.lock("limits", lock); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
     CHECK(thrown_by([&] { return client.campaign("limits", "second", candidate); }) ==
           GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
-    Counter told;
+    Counter reported;
     client.lock_async("limits", lock, [&](std::optional<etcd::Lock>, const etcd::Error &error) {
         CHECK(error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED && error.retryable());
-        told.add();
+        reported.add();
     });
-    told.until(1);
+    reported.until(1);
     CHECK(!held.wait_lost(limit) && !leads.wait_lost(limit));
     // Requests are still sent and have the time that they need.
     CHECK(client.kv().put("/limits", "v", {0, limit}) > 0 && client.kv().get("/limits", {0, limit})->value == "v");

@@ -45,7 +45,7 @@ static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
     static std::mutex shared;
     static std::atomic<bool> is_lost{false};
     static Counter done;
-    static Told<int> done_before;
+    static Received<int> done_before;
     auto lock = client.lock("burst");
     const auto subscription = lock.on_lost([] { done_before.add(done.count()), is_lost = true; });
     for (int n = 0; n < 2000; ++n)
@@ -115,8 +115,8 @@ static void requests_go_on_while_a_signal_handler_interrupts_a_wait(const etcd::
     other.get();
 }
 
-// The handler interrupts a loop of short calls at many moments, and blocks until the library has changed what they read.
-// The loop calls the C functions, which allocate no memory outside of the library.
+// The handler interrupts a loop of short calls at many moments, and blocks until the library has changed what they
+// read. The loop calls the C functions, which allocate no memory outside of the library.
 static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(const etcd::Client &other, char **argv)
 {
     auto config = config_of(argv);

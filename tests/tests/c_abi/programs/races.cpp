@@ -1,5 +1,5 @@
-// What ThreadSanitizer must not report: handlers, their ends, locks and calls order what the program does. With a second
-// argument there is a race in the program, which it must report.
+// What ThreadSanitizer must not report: handlers, their ends, locks and calls order what the program does. With a
+// second argument there is a race in the program, which it must report.
 #include "check.hpp"
 
 #include <thread>

@@ -54,7 +54,7 @@ static void nul(etcd::Client &client)
 static void locks(etcd::Client &client)
 {
     {
-        const auto told = client.lock("told");
+        const auto reported = client.lock("reported");
         CHECK(client.status_json().find("\"state\":\"held\"") != std::string::npos);
         CHECK(client.metrics().find("gocore_etcd_held{kind=\"lock\"} 1\n") != std::string::npos);
     }

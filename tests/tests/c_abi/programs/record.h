@@ -111,7 +111,7 @@ static inline struct call until_state(struct record *record, int state)
     return last;
 }
 
-/* Waits until the last call has received this text, and returns it. */
+/* Waits until the last call has received this string, and returns it. */
 static inline struct call until_text(struct record *record, const char *text)
 {
     struct call last;

@@ -89,7 +89,7 @@ static void updated(gocore_etcd_registration *registration)
     is_now(registration, "new", 0);
 }
 
-/* Every state is told and can be read. The newer registration of an id replaces the older one. */
+/* Every state is notified and can be read. The newer registration of an id replaces the older one. */
 static void every_state(char **argv, gocore_etcd_client *client)
 {
     gocore_etcd_client *other = connect_to(argv);

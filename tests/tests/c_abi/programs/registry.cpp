@@ -50,7 +50,7 @@ static void contested(char **argv, etcd::Client &client)
     const etcd::Descriptor billing{"cpp/billing", "same", "10.0.0.5:80"};
     etcd::RegisterOptions exclusive;
     exclusive.exclusive = true;
-    Told<etcd::RegistrationState> seen;
+    Received<etcd::RegistrationState> seen;
     const auto until = [&](etcd::RegistrationState wanted) { seen.until([&](auto state) { return state == wanted; }); };
     auto first = client.register_service(billing, exclusive);
     const auto subscription = first.on_state([&](etcd::RegistrationState state) { seen.add(state); });
@@ -67,8 +67,8 @@ static void without_blocking(etcd::Client &client)
     std::optional<etcd::Registration> registration;
     const auto counted = [&](auto handler) {
         std::shared_ptr<void> token(nullptr, [&](void *) { freed.add(); });
-        return [handler, &done, token = std::move(token)](auto &&...told) {
-            handler(std::forward<decltype(told)>(told)...);
+        return [handler, &done, token = std::move(token)](auto &&...reported) {
+            handler(std::forward<decltype(reported)>(reported)...);
             done.add();
         };
     };
@@ -110,7 +110,7 @@ static void without_blocking(etcd::Client &client)
 
 static void checked(etcd::Client &client)
 {
-    Told<std::string> log;
+    Received<std::string> log;
     const auto logging = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
         if (std::string(record.message).find("health check") != std::string::npos)
             log.add(std::string(record.message));
@@ -127,14 +127,14 @@ static void checked(etcd::Client &client)
         health.check = nullptr;
         CHECK(registration.state() == etcd::RegistrationState::paused && stored(client, registration).empty());
         CHECK(log.nth(0).find("it threw: no database") != std::string::npos);
-        Told<etcd::RegistrationState> seen;
+        Received<etcd::RegistrationState> seen;
         const auto states = registration.on_state([&](etcd::RegistrationState state) { seen.add(state); });
         is_up = true;
         seen.until([](auto state) { return state == etcd::RegistrationState::registered; });
     }
     CHECK(of_check.expired());
 
-    Told<etcd::RegistrationState> first;
+    Received<etcd::RegistrationState> first;
     client.register_service_async({"cpp/checked", "two", "10.0.0.5:80"}, {0s, 60s}, {[] { return false; }},
                                   [&](auto registration, const etcd::Error &) { first.add(registration->state()); });
     CHECK(first.nth(0) == etcd::RegistrationState::paused);

@@ -90,16 +90,16 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
         const auto store = std::make_shared<Store>("", &destroyed);
         const auto source = etcd::ConfigSource::custom(store, {"vault", 1h});
         const auto manager = manager_of(source);
-        Told<std::string> told;
-        const auto changes = manager.on_change([&](auto, std::string_view json) { told.add(std::string(json)); });
-        const auto errors = manager.on_error([&](const etcd::Error &error) { told.add(error.what()); });
+        Received<std::string> reported;
+        const auto changes = manager.on_change([&](auto, std::string_view json) { reported.add(std::string(json)); });
+        const auto errors = manager.on_error([&](const etcd::Error &error) { reported.add(error.what()); });
         manager.start_watch();
         CHECK(source.load().json == manager.get());
         store->set("sealed"), source.notify();
-        CHECK(contains(told.nth(0), "the store is sealed") && contains(told.nth(0), "vault"));
+        CHECK(contains(reported.nth(0), "the store is sealed") && contains(reported.nth(0), "vault"));
         CHECK(manager.last_error().status() == GOCORE_ETCD_STATUS_UNAVAILABLE);
         store->set(R"({"debug": true})"), source.notify();
-        CHECK(contains(told.nth(1), "true") && !manager.last_error());
+        CHECK(contains(reported.nth(1), "true") && !manager.last_error());
     }
     destroyed.until(1);
 }
@@ -118,11 +118,11 @@ static void only_load_is_required()
 static void an_exception_in_a_change_handler_is_an_error()
 {
     const auto manager = manager_of(etcd::ConfigSource::custom(std::make_shared<Store>(R"({"debug": true})")));
-    Told<std::string> told;
+    Received<std::string> reported;
     const auto changes = manager.on_change([](auto, auto) { throw std::runtime_error("cannot bind"); });
-    const auto errors = manager.on_error([&](const etcd::Error &error) { told.add(error.what()); });
+    const auto errors = manager.on_error([&](const etcd::Error &error) { reported.add(error.what()); });
     manager.read();
-    CHECK(contains(told.nth(0), "cannot bind") && contains(manager.last_error().what(), "cannot bind"));
+    CHECK(contains(reported.nth(0), "cannot bind") && contains(manager.last_error().what(), "cannot bind"));
     CHECK(manager.snapshot().get<bool>("debug"));
 }
 

@@ -18,7 +18,7 @@ int main(int argc, char **argv)
     config.tls->key_file = "hush hush";
     etcd::Error error;
     CHECK(!etcd::Client::connect(config, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    const std::string said = error.what();
-    CHECK(said.find("tls.key") != std::string::npos && said.find("hush") == std::string::npos);
+    const std::string message = error.what();
+    CHECK(message.find("tls.key") != std::string::npos && message.find("hush") == std::string::npos);
     return 0;
 }

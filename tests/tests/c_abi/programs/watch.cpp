@@ -46,7 +46,7 @@ private:
     std::vector<etcd::WatchUpdate> updates_;
 };
 
-static std::vector<etcd::WatchUpdate> told(char **argv)
+static std::vector<etcd::WatchUpdate> reported(char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
     auto kv = client.kv();
@@ -97,8 +97,8 @@ static void from_a_revision(etcd::Client &client)
     CHECK(!update.prev_kv(1));
 }
 
-/// Starts subscriptions whose handlers end themselves. `start(handler)` subscribes, `change()` causes another call. A second
-/// subscription of the same kind shows when the change has arrived.
+/// Starts subscriptions whose handlers end themselves. `start(handler)` subscribes, `change()` causes another call. A
+/// second subscription of the same kind shows when the change has arrived.
 template <typename Start, typename Change> void ends_itself(Start start, Change change)
 {
     for (int round = 0; round < 5; ++round) {
@@ -146,7 +146,7 @@ static void handlers_end_their_subscriptions(etcd::Client &client)
 
 int main(int, char **argv)
 {
-    kept(told(argv));
+    kept(reported(argv));
     auto client = etcd::Client::connect(config_of(argv));
     from_a_revision(client);
     handlers_end_their_subscriptions(client);

@@ -1,6 +1,6 @@
 /* An endpoint on which nothing listens, for C and C++. */
-#ifndef NOBODY_H
-#define NOBODY_H
+#ifndef UNREACHABLE_H
+#define UNREACHABLE_H
 
 #include <netinet/in.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 
 /* Returns "host:port" after the scheme, which may be "". The port is reserved until this program ends, but nothing
  * listens on it. */
-static inline const char *nobody(const char *scheme)
+static inline const char *unreachable_endpoint(const char *scheme)
 {
     static char endpoint[60];
     struct sockaddr_in address;

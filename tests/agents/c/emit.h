@@ -1,6 +1,6 @@
 /* The C agent's client, and the functions with which all its parts report events. */
-#ifndef SAY_H
-#define SAY_H
+#ifndef EMIT_H
+#define EMIT_H
 
 #include <gocore_etcd.h>
 
@@ -13,7 +13,7 @@ static gocore_etcd_client *client;
 /* Held while a line is written, because several threads report events. */
 static pthread_mutex_t saying = PTHREAD_MUTEX_INITIALIZER;
 
-#define SAY(...)                                                                                                       \
+#define EMIT(...)                                                                                                       \
     do {                                                                                                               \
         pthread_mutex_lock(&saying);                                                                                   \
         printf(__VA_ARGS__);                                                                                           \
@@ -24,7 +24,7 @@ static pthread_mutex_t saying = PTHREAD_MUTEX_INITIALIZER;
 
 static inline int failed(const char *what, gocore_etcd_error *err)
 {
-    SAY("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"%s\",\"message\":%s}", what,
+    EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"%s\",\"message\":%s}", what,
         kind_of(gocore_etcd_error_status(err)), quoted(gocore_etcd_error_message(err)));
     gocore_etcd_error_free(err);
     return -1;
@@ -33,7 +33,7 @@ static inline int failed(const char *what, gocore_etcd_error *err)
 static inline void on_lost(void *user_data)
 {
     (void)user_data;
-    SAY("{\"event\":\"lost\",\"at_ns\":%lld}", now());
+    EMIT("{\"event\":\"lost\",\"at_ns\":%lld}", now());
 }
 
 #endif

@@ -1,9 +1,9 @@
 /* A candidacy of the C agent. Whenever it leads, the agent reports from when until when it believed so, like `lead` in
  * tests/src/bin/agent/main.rs. */
-#ifndef STAND_H
-#define STAND_H
+#ifndef CANDIDACY_H
+#define CANDIDACY_H
 
-#include "say.h"
+#include "emit.h"
 
 /* Writes a key, guarded by the leadership. gocore_etcd_leadership_put would refuse locally after a loss. Here etcd must
  * decide. */
@@ -93,7 +93,7 @@ static inline void lead(const struct stand *stand, gocore_etcd_leadership *leade
     writing.leadership = proclaiming.leadership = leadership;
     writing.journal = stand->journal;
     snprintf(writing.text, sizeof writing.text, "%lld", token);
-    SAY("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", quoted(stand->identity), token, from);
+    EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", quoted(stand->identity), token, from);
     for (turn = 0; late < 100; turn++) {
         long long moment = now();
         if (late == 0 && gocore_etcd_leadership_is_leader(leadership))
@@ -101,7 +101,7 @@ static inline void lead(const struct stand *stand, gocore_etcd_leadership *leade
         else
             late++;
         if (turn % 20 == 0 || late == 1) {
-            SAY("{\"event\":\"believes\",\"token\":%lld,\"from_ns\":%lld,\"until_ns\":%lld}", token, from, until);
+            EMIT("{\"event\":\"believes\",\"token\":%lld,\"from_ns\":%lld,\"until_ns\":%lld}", token, from, until);
             if (is_free(&writing))
                 begin(&writing, write_journal);
         }

@@ -1,6 +1,6 @@
 // The functions with which all parts of the C++ agent report events.
-#ifndef SAY_HPP
-#define SAY_HPP
+#ifndef EMIT_HPP
+#define EMIT_HPP
 
 #include <gocore_etcd.hpp>
 
@@ -16,7 +16,7 @@ namespace etcd = gocore::etcd;
 inline std::mutex saying;
 
 /// Writes an event as one line. It can be called on any thread.
-template <typename... Parts> void say(const Parts &...parts)
+template <typename... Parts> void emit(const Parts &...parts)
 {
     const std::lock_guard<std::mutex> one(saying);
     (std::cout << ... << parts) << std::endl;
@@ -29,7 +29,7 @@ inline std::string text(const std::string &line, const char *field)
     return value;
 }
 
-/// Returns the text as a JSON string. Unlike `quoted`, it can be called on any thread.
+/// Returns the string as a JSON string. Unlike `quoted`, it can be called on any thread.
 inline std::string json(std::string_view text)
 {
     std::string out = "\"";
@@ -47,7 +47,7 @@ inline std::string json(std::string_view text)
 
 inline void failed(const std::string &what, const etcd::Error &error)
 {
-    say(R"({"event":"failed","do":")", what, R"(","kind":")", kind_of(error.status()), R"(","message":)",
+    emit(R"({"event":"failed","do":")", what, R"(","kind":")", kind_of(error.status()), R"(","message":)",
         json(error.what()), "}");
 }
 
