@@ -21,76 +21,81 @@
  *     }
  *
  * OWNERSHIP
- *   Everything opaque that a function gives through an output is the caller's, and is freed by the function of its type:
- *   gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed; freeing never waits. Handles
- *   keep their client alive. What comes out of a handle as a const pointer is borrowed from it. What goes in is read during
- *   the call and copied where it is needed longer.
+ *   The caller owns every handle that a function returns through an output, and frees it with the function of its type:
+ *   gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed; freeing never waits.
+ *   Handles keep their client alive. A const pointer that a getter returns is borrowed from its handle. Arguments are
+ *   read during the call, and copied if they are needed longer.
  *
  * THREADS
- *   Every function may be called from any thread, any number at once, on the same handle too. A call that has begun before
- *   its handle is freed finishes safely; beginning one at the same time as or after the freeing, or freeing twice, is the
- *   caller's error. A function blocks when it takes a time limit and no callback; so does gocore_etcd_client_connect, whose
- *   limit is in its configuration. Each says so under "Threads". All others never wait: those that read a handle, those that
- *   start something and call back, those named _free and _cancel.
- *   A thread that waits may do the library's work meanwhile, its I/O among it, if its stack has room for that (768 KiB): so
- *   an answer wakes no other thread. It does so for the first 10 ms or so of a call, with its signals blocked, so
- *   nothing of the application's runs there, not even a signal handler. A thread that is cancelled (pthread_cancel, deferred
- *   as it is by default) in a call ends after it; a call must not be left by longjmp. The library raises no SIGPIPE.
+ *   Every function may be called from any thread, any number at once, on the same handle too. A call that has begun
+ *   before its handle is freed finishes safely; beginning one at the same time as or after the freeing, or freeing
+ *   twice, is the caller's error. A function blocks when it takes a timeout and no callback; so does
+ *   gocore_etcd_client_connect, whose timeout is in its configuration. Each says so under "Threads". All others never
+ *   wait: those that read a handle, those that start something and call back, those named _free and _cancel. A thread
+ *   that waits may do the library's work meanwhile, its I/O among it, if its stack has room for that (768 KiB): then a
+ *   response wakes no other thread. It does so for about the first 10 ms of a call, with its signals blocked, so that
+ *   no code of the application runs there, not even a signal handler. A thread that is cancelled (pthread_cancel,
+ *   deferred as it is by default) in a call ends after it; a call must not be left by longjmp. The library raises no
+ *   SIGPIPE.
  *
  * ERRORS
- *   A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is NULL
- *   after success and an error that the caller frees after failure. Outputs are NULL (numbers: 0) on failure. Results that
- *   are no errors leave `*err` NULL: NOT_ACQUIRED from gocore_etcd_lock_try_acquire, DEADLINE_EXCEEDED from
- *   gocore_etcd_lock_wait_lost, gocore_etcd_leadership_wait_lost and gocore_etcd_lease_wait_lost, OK with a NULL entry for a
- *   key that does not exist and with a NULL leader when nobody leads. A getter gives its type's zero for NULL.
- *   A pointer that must not be NULL, text that is not UTF-8, a length without a pointer, an unknown value of an enumeration,
- *   a time out of range: INVALID_ARGUMENT, naming the argument. A bug inside the library is INTERNAL; the process lives on.
+ *   A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is
+ *   NULL after success and an error that the caller frees after failure. Outputs are NULL (numbers: 0) on failure.
+ *   Results that are not errors leave `*err` NULL: NOT_ACQUIRED from gocore_etcd_lock_try_acquire, DEADLINE_EXCEEDED
+ *   from gocore_etcd_lock_wait_lost, gocore_etcd_leadership_wait_lost and gocore_etcd_lease_wait_lost, OK with a NULL
+ *   entry for a key that does not exist and with a NULL leader when there is no leader. A getter returns its type's
+ *   zero for NULL. A pointer that must not be NULL, a string that is not UTF-8, a length without a pointer, an unknown
+ *   value of an enumeration, a time out of range: INVALID_ARGUMENT, naming the argument. A bug inside the library is
+ *   INTERNAL; the process continues.
  *
- * TEXT AND BYTES
- *   Text is UTF-8 and ends with NUL. Keys and values of etcd are bytes with a length; they do not end with NUL, and may
+ * STRINGS AND BYTES
+ *   Strings are UTF-8 and end with NUL. Keys and values of etcd are bytes with a length; they do not end with NUL, and may
  *   contain it.
  *
- * TIME LIMITS
+ * TIMEOUTS
  *   `timeout_ms`: 0 is the call's default: the client's request timeout for requests, no limit for calls that wait for
- *   others; where it is something else the function says so. GOCORE_ETCD_WAIT_FOREVER is no limit. A limit covers
- *   connecting, retries and waiting. It is at most a year. Calls that wait for others also take a gocore_etcd_cancel_token,
- *   which may be NULL. After expiry or cancelling the library cleans up behind itself in the background.
+ *   others; where it is something else the function says so. GOCORE_ETCD_WAIT_FOREVER is no limit. A timeout covers
+ *   connecting, retries and waiting. It is at most a year. Calls that wait for others also take a
+ *   gocore_etcd_cancel_token, which may be NULL. After a timeout or cancellation the library cleans up in the
+ *   background.
  *
  * STRUCTS
- *   A struct that goes in begins with its size, and is initialised with the macro of its name and _INIT: then every field is
- *   at its default. Zero is the default of every field. Structs only grow at their end: a program compiled with an older
- *   header runs with a newer library, and one compiled with a newer header runs with an older library as long as it does not
- *   use what that lacks (else UNSUPPORTED). Elements of arrays have no size and do not grow.
+ *   A struct that is passed to the library begins with its size, and is initialised with the macro of its name and
+ *   _INIT: then every field is at its default. Zero is the default of every field. Structs only grow at their end: a
+ *   program compiled with an older header runs with a newer library, and one compiled with a newer header runs with an
+ *   older library as long as it does not use newer options (else UNSUPPORTED). Elements of arrays have no size and do
+ *   not grow.
  *
  * CALLBACKS
- *   A callback is given when something is started, with `user_data` and `user_free`. If the start fails no callback ever
- *   runs, and `user_free` has run before the function returns. Otherwise outputs are written before the first callback can
- *   run; callbacks run one at a time for each subscription, on a thread of the library that does nothing else meanwhile
- *   (or in gocore_etcd_client_dispatch, for a client that was connected so): a slow one delays its own subscription only.
- *   These threads have a stack of 8 MiB. Beyond 32 of them, more are only started when no callback has returned for 100 ms,
- *   and for the report of a loss.
- *   What a callback gets as a const pointer is borrowed until it returns; where it can be kept, a function _clone does so.
- *   A callback can end its own subscription with gocore_etcd_subscription_cancel_current, even if the program has not
- *   received the handle yet.
- *   Every function may be called inside a callback, blocking ones too. Only functions that wait for callbacks to end, such as
- *   gocore_etcd_subscription_cancel_wait, give WRONG_CONTEXT there.
- *   `user_free` runs exactly once, after the last callback has returned; never in a forked child, never when the process
- *   exits. Cancelling and freeing a subscription do not wait: no callback begins after they have returned, one that is
- *   running may finish. A callback must not throw or longjmp.
+ *   A callback is passed to the function that starts something, with `user_data` and `user_free`. If the start fails no
+ *   callback ever runs, and `user_free` has run before the function returns. Otherwise outputs are written before the
+ *   first callback can run; callbacks run one at a time for each subscription, on a thread of the library that does
+ *   nothing else meanwhile (or in gocore_etcd_client_dispatch, for a client that was connected so): a slow one delays
+ *   its own subscription only. These threads have a stack of 8 MiB. Beyond 32 of them, more are only started when no
+ *   callback has returned for 100 ms, and for the report of a loss. What a callback gets as a const pointer is borrowed
+ *   until it returns; where it can be kept, a function _clone does so. A callback can end its own subscription with
+ *   gocore_etcd_subscription_cancel_current, even if the program has not received the handle yet. Every function may be
+ *   called inside a callback, blocking ones too. Only functions that wait for callbacks to end, such as
+ *   gocore_etcd_subscription_cancel_wait, return WRONG_CONTEXT there. `user_free` runs exactly once, after the last
+ *   callback has returned; never in a forked child, never when the process exits. Cancelling and freeing a subscription
+ *   do not wait: no callback begins after they have returned, one that is running may finish. A callback must not throw
+ *   or longjmp.
  *
  * VERSIONS
  *   Functions are never changed and never removed while GOCORE_ETCD_ABI_VERSION stays the same; it is the number in the
  *   name libgocore_etcd.so.0. The library stays loaded once it is loaded: dlclose does not unload it.
  *
  * FORK
- *   Handles made before a fork are dead in the child: calls give WRONG_CONTEXT, freeing does nothing (it leaks, runs no
- *   user_free, gives back nothing of the parent's). Clients made in the child work there. The parent is not disturbed.
+ *   Handles made before a fork are unusable in the child: calls return WRONG_CONTEXT, freeing does nothing (it leaks,
+ *   runs no user_free, releases nothing of the parent's). Clients made in the child work there. The parent is not
+ *   disturbed.
  *
  * EXIT AND SIGNALS
- *   A program closes its clients (gocore_etcd_client_close) before it ends; what it leaves behind ends with its TTL. The
- *   library runs nothing at exit. Its own threads block all signals but those of their own faults; it installs no handler.
- *   Callbacks and the work of a leader run on these threads, so a process that they start inherits the blocked signals:
- *   SIGTERM does not end it. Between fork and exec, unblock them (or use posix_spawnattr_setsigmask):
+ *   A program closes its clients (gocore_etcd_client_close) before it exits; otherwise its keys expire with their TTL.
+ *   The library runs nothing at exit. Its own threads block all signals but those of their own faults; it installs no
+ *   handler. A call blocks the signals of its thread while it uses state that the library needs to renew leases.
+ *   Callbacks and the work of a leader run on the library's threads, so a process that they start inherits the blocked
+ *   signals: SIGTERM does not end it. Between fork and exec, unblock them (or use posix_spawnattr_setsigmask):
  *
  *     sigset_t none;
  *     sigemptyset(&none);
@@ -249,7 +254,7 @@ typedef struct gocore_etcd_kv_view gocore_etcd_kv_view;
  */
 typedef struct gocore_etcd_leader gocore_etcd_leader;
 
-/* A leadership. It lives until it is resigned, freed or lost; the time limit of the call that won it does not matter.
+/* A leadership. It lives until it is resigned, freed or lost; the timeout of the call that won it does not matter.
  *
  * Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
  */
@@ -273,8 +278,7 @@ typedef struct gocore_etcd_lease_info gocore_etcd_lease_info;
  */
 typedef struct gocore_etcd_lease_listing gocore_etcd_lease_listing;
 
-/* A held lock. It lives until it is unlocked, freed or lost; the time limit of the call that acquired it does not
- * matter.
+/* A held lock. It lives until it is unlocked, freed or lost; the timeout of the call that acquired it does not matter.
  *
  * Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
  */
@@ -368,7 +372,8 @@ typedef struct gocore_etcd_txn_result gocore_etcd_txn_result;
 
 /* The version of the library that is loaded, such as "0.1.0".
  *
- * Ownership: the text belongs to the library and lives as long as the process. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
+ * 0.1.
  */
 const char *gocore_etcd_version(void);
 
@@ -443,9 +448,10 @@ typedef int32_t gocore_etcd_status;
  */
 gocore_etcd_status gocore_etcd_error_status(const gocore_etcd_error *error);
 
-/* A message for people, with the operation, the kind, the key and the cause. It never contains secrets.
+/* A human-readable message, with the operation, the kind, the key and the cause. It never contains secrets.
  *
- * Ownership: UTF-8 text that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since
+ * 0.1.
  */
 const char *gocore_etcd_error_message(const gocore_etcd_error *error);
 
@@ -476,19 +482,20 @@ void gocore_etcd_error_free(gocore_etcd_error *error);
 
 /* The name of a status, such as "deadline exceeded". For an unknown number it is "unknown status".
  *
- * Ownership: the text belongs to the library and lives as long as the process. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
+ * 0.1.
  */
 const char *gocore_etcd_status_text(int32_t status);
 
 /* =================================================================================================================
- * Time limits and cancelling
+ * Timeouts and cancelling
  *
- * Every call that blocks has a time limit in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in
- * the configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call
- * that it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
+ * Every call that blocks has a timeout in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in the
+ * configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call that
+ * it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
  */
 
-/* No time limit. (A limit of 0 is the call's default.) */
+/* No timeout. (A timeout of 0 is the call's default.) */
 #define GOCORE_ETCD_WAIT_FOREVER (-1)
 
 /* Creates a token that is not cancelled.
@@ -528,16 +535,16 @@ void gocore_etcd_cancel_token_free(gocore_etcd_cancel_token *token);
 /* Callbacks run inside gocore_etcd_client_dispatch, on the application's own threads. */
 #define GOCORE_ETCD_CALLBACKS_DISPATCH 1
 
-/* TLS settings: the trusted authorities and the client certificate. Each PEM document is given either as a file or as
- * text, not both.
+/* TLS settings: the trusted CA certificates and the client certificate. Each PEM document is given either as a file or
+ * as a string, not both.
  */
 typedef struct gocore_etcd_tls_config {
     /* Set by GOCORE_ETCD_TLS_CONFIG_INIT. */
     size_t struct_size;
-    /* The file with the trusted authorities. If neither this nor `ca_pem` is set, the system's authorities are used,
-       or those of the environment variables SSL_CERT_FILE and SSL_CERT_DIR. */
+    /* The file with the trusted CA certificates. If neither this nor `ca_pem` is set, the system's CA certificates are
+       used, or those of the environment variables SSL_CERT_FILE and SSL_CERT_DIR. */
     const char *ca_file;
-    /* The trusted authorities as PEM text. */
+    /* The trusted CA certificates as PEM text. */
     const void *ca_pem;
     /* Its length in bytes. */
     size_t ca_pem_len;
@@ -566,7 +573,7 @@ typedef struct gocore_etcd_client_config {
     /* Set by GOCORE_ETCD_CLIENT_CONFIG_INIT. */
     size_t struct_size;
     /* The cluster members: "host:port", "http://host:port" or "https://host:port", with an IPv6 address in brackets.
-       One text may name several, separated by commas or semicolons. */
+       One string may name several, separated by commas or semicolons. */
     const char *const *endpoints;
     /* How many there are; at least one. */
     size_t endpoints_len;
@@ -576,18 +583,18 @@ typedef struct gocore_etcd_client_config {
     const char *username;
     /* The user's password. NULL is an empty one. It is copied, wiped from memory with the client, and never printed. */
     const char *password;
-    /* TLS settings. NULL: no TLS for "http://" endpoints and those without a scheme, the system's authorities for
+    /* TLS settings. NULL: no TLS for "http://" endpoints and those without a scheme, the system's CA certificates for
        "https://". */
     const struct gocore_etcd_tls_config *tls;
     /* How long connecting may take in total. 0: 5,000. */
     int64_t dial_timeout_ms;
-    /* How long a request may take, retries included, if the call sets no limit. 0: 8,000. */
+    /* How long a request may take, retries included, if the call sets no timeout. 0: 8,000. */
     int64_t request_timeout_ms;
     /* How often the client asks the cluster for its members. 0: never. Values below 100 are refused. */
     int64_t auto_sync_interval_ms;
     /* The interval of pings on a connection in use. 0: 10,000. Values below 5,000 are refused. */
     int64_t keep_alive_interval_ms;
-    /* How long the answer to a ping may take. 0: 3,000. Values below 100 are refused. */
+    /* How long the response to a ping may take. 0: 3,000. Values below 100 are refused. */
     int64_t keep_alive_timeout_ms;
     /* Where callbacks run: GOCORE_ETCD_CALLBACKS_THREADS or GOCORE_ETCD_CALLBACKS_DISPATCH. */
     int32_t callbacks;
@@ -599,18 +606,18 @@ typedef struct gocore_etcd_client_config {
     int32_t lazy;
     /* Must be zero. */
     int32_t reserved_2;
-    /* How long closing may take if gocore_etcd_client_close and gocore_etcd_client_finish get no limit. 0: their
+    /* How long closing may take if gocore_etcd_client_close and gocore_etcd_client_finish get no timeout. 0: their
        defaults. */
     int64_t close_timeout_ms;
     /* A directory in which the client keeps the last known instances of services and the last known configurations. If
-       etcd does not answer a client with `lazy` within half a second, service views, configuration sources and managers
-       begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home directory.
-       NULL: none. */
+       etcd does not answer a client with `lazy` within half a second, service views, configuration sources and
+       managers begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home
+       directory. NULL: none. */
     const char *cache_dir;
     /* A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
        whenever the client authenticates, so the password can change while the client runs. NULL: none. Since 0.3. */
     const char *password_file;
-    /* Constant labels of all metrics, which tell the clients of one program apart. NULL: none. Since 0.3. */
+    /* Constant labels of all metrics, which distinguish the clients of one program. NULL: none. Since 0.3. */
     const struct gocore_etcd_metadata *metric_labels;
     /* How many there are. */
     size_t metric_labels_len;
@@ -627,7 +634,7 @@ typedef struct gocore_etcd_client_config {
  * uses.
  */
 
-/* Connects to etcd and proves within the configuration's dial timeout, which is the limit of this call, that the
+/* Connects to etcd and proves within the configuration's dial timeout, which is the timeout of this call, that the
  * connection works.
  *
  * `*client` is the client, or NULL on failure. With `lazy` in the configuration this returns at once, and connecting
@@ -644,7 +651,7 @@ gocore_etcd_status gocore_etcd_client_connect(const gocore_etcd_client_config *c
 
 /* The prefix of all keys of this client.
  *
- * Ownership: text that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
  */
 const char *gocore_etcd_client_prefix(const gocore_etcd_client *client);
 
@@ -680,8 +687,8 @@ bool gocore_etcd_client_is_connected(const gocore_etcd_client *client);
 
 /* The state of the client as a JSON object: `connected` and `since`; `endpoints` with `address`, `ip`, `cluster_id`,
  * `state`, `in_use` and `failure`; `last_error` with `at`, `kind` and `message`, or null; `locks`, `leaderships`,
- * `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are seconds
- * since 1970. Sends no request.
+ * `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are
+ * seconds since 1970. Sends no request.
  *
  * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
  * INVALID_ARGUMENT. Since 0.2.
@@ -736,7 +743,7 @@ gocore_etcd_status gocore_etcd_client_close(gocore_etcd_client *client,
  */
 void gocore_etcd_client_free(gocore_etcd_client *client);
 
-/* Frees a text that a function of this library returned to the caller. NULL is allowed.
+/* Frees a string that a function of this library returned to the caller. NULL is allowed.
  *
  * Ownership: takes `text`. Threads: any. Errors: none. Since 0.1.
  */
@@ -756,15 +763,15 @@ typedef void (*gocore_etcd_done_callback)(void *user_data,
                                           gocore_etcd_status status,
                                           gocore_etcd_error *err);
 
-/* Gives `user_data` back, so that the application can free it. It runs exactly once: after the last callback has
- * returned, or before a function returns that failed to start. May be NULL if there is nothing to free.
+/* Lets the application free `user_data`. It runs exactly once: after the last callback has returned, or before a
+ * function returns that failed to start. May be NULL if there is nothing to free.
  */
 typedef void (*gocore_etcd_user_free)(void *user_data);
 
 /* For a subscription to who leads (gocore_etcd_election_observe, gocore_etcd_leadership_observe): whether it receives
- * changes as they happen. False before the first answer, and while etcd is unavailable or denies access; somebody else
- * may lead by then. Changes that the callback has not received yet do not matter. False for every other subscription,
- * and for one that has ended.
+ * changes as they happen. False before the first answer, and while etcd is unavailable or denies access; another
+ * client may lead by then. Changes that the callback has not received yet do not matter. False for every other
+ * subscription, and for one that has ended.
  *
  * Ownership: borrows `subscription`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
  * forked child. Since 0.2.
@@ -778,11 +785,11 @@ bool gocore_etcd_subscription_is_current(const gocore_etcd_subscription *subscri
  */
 void gocore_etcd_subscription_cancel(gocore_etcd_subscription *subscription);
 
-/* Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may run
- * before the application has stored the subscription, whose handle must still be freed.
+/* Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may
+ * run before the application has stored the subscription, whose handle must still be freed.
  *
- * Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the callback
- * of a candidacy. Of a candidacy, only the callbacks end.
+ * Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the
+ * callback of a candidacy. Of a candidacy, only the callbacks end.
  *
  * Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
  */
@@ -805,8 +812,8 @@ gocore_etcd_status gocore_etcd_subscription_cancel_wait(gocore_etcd_subscription
 
 /* Ends a subscription as gocore_etcd_subscription_cancel does, and frees its handle. NULL is allowed.
  *
- * Ownership: takes `subscription`; `user_data` is given back once no callback runs. Threads: any, also inside its own
- * callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: takes `subscription`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
+ * never waits. Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_subscription_free(gocore_etcd_subscription *subscription);
 
@@ -852,15 +859,15 @@ int32_t gocore_etcd_client_dispatch_fd(const gocore_etcd_client *client);
  */
 
 /* As gocore_etcd_client_close, without waiting: `callback` runs exactly once with the result, possibly before this
- * returns. It runs after every other callback of this client and its `user_free`, unless the time limit ends first.
+ * returns. It runs after every other callback of this client and its `user_free`, unless the timeout ends first.
  *
  * The other parameters are those of gocore_etcd_client_close. As soon as this call begins, every other call fails with
  * CLOSED.
  *
  * Ownership: borrows `client`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_close_async(gocore_etcd_client *client,
                                                   int64_t timeout_ms,
@@ -873,8 +880,8 @@ gocore_etcd_status gocore_etcd_client_close_async(gocore_etcd_client *client,
  * client was connected with GOCORE_ETCD_CALLBACKS_DISPATCH, it also runs all remaining callbacks and their `user_free`
  * on this thread. None of them runs after this has returned, and no new ones can begin: such calls fail with CLOSED.
  *
- * `timeout_ms`: 0 is what is left of the time limit of the last gocore_etcd_client_close; if there was none, the
- * configuration's `close_timeout_ms`, else 5 s. At the limit, calls in flight complete with CLOSED. The time that
+ * `timeout_ms`: 0 is what is left of the timeout of the last gocore_etcd_client_close; if there was none, the
+ * configuration's `close_timeout_ms`, else 5 s. At the timeout, calls in flight complete with CLOSED. The time that
  * callbacks take on this thread is not limited. Work of gocore_etcd_election_run that has not returned by then
  * continues.
  *
@@ -917,7 +924,7 @@ typedef void (*gocore_etcd_log_callback)(void *user_data, const gocore_etcd_log_
  * At most 1,024 records are kept for a slow callback. Then the oldest are dropped, and the next record has their
  * number. A callback that calls the library may receive records about its own calls.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. The callback runs on a thread of the library, also if the clients dispatch their
  * callbacks. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
  * callback never runs. Since 0.1.
@@ -929,8 +936,8 @@ gocore_etcd_status gocore_etcd_log_subscribe(int32_t level,
                                              gocore_etcd_subscription **subscription,
                                              gocore_etcd_error **err);
 
-/* Writes a record to this log. Returns whether anybody subscribes to this level, so that the caller can report it
- * elsewhere if nobody does. For layers on top of this library: the C++ classes use it to report what a handler threw.
+/* Writes a record to this log. Returns whether this level has a subscriber, so that the caller can otherwise report it
+ * elsewhere. For layers on top of this library: the C++ classes use it to report what a handler threw.
  *
  * `level`: one of GOCORE_ETCD_LOG_…. `message`: bytes that are not UTF-8 are replaced. If `message` is NULL or `level`
  * is invalid, nothing is written and the result is false.
@@ -949,13 +956,13 @@ int32_t gocore_etcd_log_record_level(const gocore_etcd_log_record *record);
 
 /* The part of the library that wrote the record.
  *
- * Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
  */
 const char *gocore_etcd_log_record_target(const gocore_etcd_log_record *record);
 
 /* The message: a sentence, followed by its details as "name=value".
  *
- * Ownership: text that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
  */
 const char *gocore_etcd_log_record_message(const gocore_etcd_log_record *record);
 
@@ -1145,6 +1152,18 @@ typedef struct gocore_etcd_range_options {
  * gocore_etcd_error_maybe_applied is true for its error, and reading the key shows whether it was applied.
  */
 
+/* How to write one key. */
+typedef struct gocore_etcd_put_options {
+    /* Set by GOCORE_ETCD_PUT_OPTIONS_INIT. */
+    size_t struct_size;
+    /* The id of the key's lease: when the lease ends, the key is deleted. 0 is none. */
+    int64_t lease;
+} gocore_etcd_put_options;
+
+/* Every field of gocore_etcd_put_options at its default. */
+#define GOCORE_ETCD_PUT_OPTIONS_INIT \
+    { sizeof(gocore_etcd_put_options), 0 }
+
 /* How to read one key. */
 typedef struct gocore_etcd_get_options {
     /* Set by GOCORE_ETCD_GET_OPTIONS_INIT. */
@@ -1160,18 +1179,6 @@ typedef struct gocore_etcd_get_options {
 /* Every field of gocore_etcd_get_options at its default. */
 #define GOCORE_ETCD_GET_OPTIONS_INIT \
     { sizeof(gocore_etcd_get_options), 0, 0, 0 }
-
-/* How to write one key. */
-typedef struct gocore_etcd_put_options {
-    /* Set by GOCORE_ETCD_PUT_OPTIONS_INIT. */
-    size_t struct_size;
-    /* The id of the key's lease: when the lease ends, the key is deleted. 0 is none. */
-    int64_t lease;
-} gocore_etcd_put_options;
-
-/* Every field of gocore_etcd_put_options at its default. */
-#define GOCORE_ETCD_PUT_OPTIONS_INIT \
-    { sizeof(gocore_etcd_put_options), 0 }
 
 /* Reads one key. `*entry` is the entry, or NULL if the key does not exist. Both are GOCORE_ETCD_STATUS_OK.
  *
@@ -1393,8 +1400,8 @@ char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
 
 /* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
  *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any; never
- * waits. Errors: none. Since 0.3.
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
+ * never waits. Errors: none. Since 0.3.
  */
 char *gocore_etcd_leadership_guard_key(const gocore_etcd_leadership *leadership);
 
@@ -1509,13 +1516,13 @@ typedef void (*gocore_etcd_kv_txn_callback)(void *user_data,
 
 /* As gocore_etcd_kv_get, without waiting: `callback` runs exactly once with the result, possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_kv_get. At the time limit the callback receives DEADLINE_EXCEEDED, and
- * if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
+ * The other parameters are those of gocore_etcd_kv_get. At the timeout the callback receives DEADLINE_EXCEEDED, and if
+ * the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
  *
- * Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.2.
+ * Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+ * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ * runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_get_async(gocore_etcd_client *client,
                                             const void *key,
@@ -1529,9 +1536,9 @@ gocore_etcd_status gocore_etcd_kv_get_async(gocore_etcd_client *client,
 
 /* As gocore_etcd_kv_list, without waiting: `callback` runs exactly once with the result, possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_kv_list. Time limit and closing are as for gocore_etcd_kv_get_async.
+ * The other parameters are those of gocore_etcd_kv_list. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.2.
  */
@@ -1547,12 +1554,12 @@ gocore_etcd_status gocore_etcd_kv_list_async(gocore_etcd_client *client,
 
 /* As gocore_etcd_kv_put, without waiting: `callback` runs exactly once with the result, possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_kv_put. Time limit and closing are as for gocore_etcd_kv_get_async;
+ * The other parameters are those of gocore_etcd_kv_put. Timeout and closing are as for gocore_etcd_kv_get_async;
  * gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that are in flight
  * at the same time may be applied in any order. If the order matters, start the next write in the callback of the
  * previous one.
  *
- * Ownership: key and value are copied; the callback owns its error; `user_data` is given back by `user_free` after the
+ * Ownership: key and value are copied; the callback owns its error; `user_data` is freed by `user_free` after the
  * callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.2.
  */
@@ -1571,9 +1578,9 @@ gocore_etcd_status gocore_etcd_kv_put_async(gocore_etcd_client *client,
 /* As gocore_etcd_kv_delete, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns.
  *
- * The other parameters are those of gocore_etcd_kv_delete. Time limit and closing are as for gocore_etcd_kv_put_async.
+ * The other parameters are those of gocore_etcd_kv_delete. Timeout and closing are as for gocore_etcd_kv_put_async.
  *
- * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
  * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
  * Since 0.2.
  */
@@ -1589,9 +1596,9 @@ gocore_etcd_status gocore_etcd_kv_delete_async(gocore_etcd_client *client,
 
 /* As gocore_etcd_kv_txn, without waiting: `callback` runs exactly once with the result, possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_kv_txn. Time limit and closing are as for gocore_etcd_kv_put_async.
+ * The other parameters are those of gocore_etcd_kv_txn. Timeout and closing are as for gocore_etcd_kv_put_async.
  *
- * Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is given back by
+ * Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is freed by
  * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
  * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
@@ -1629,12 +1636,11 @@ gocore_etcd_status gocore_etcd_kv_next_page(gocore_etcd_client *client,
 /* As gocore_etcd_kv_next_page, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns. After the last page it receives NULL and GOCORE_ETCD_STATUS_OK.
  *
- * The other parameters are those of gocore_etcd_kv_next_page. Time limit and closing are as for
- * gocore_etcd_kv_get_async.
+ * The other parameters are those of gocore_etcd_kv_next_page. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is given back
- * by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never
- * waits. Errors: those of gocore_etcd_kv_get_async. Since 0.2.
+ * Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is freed by
+ * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_next_page_async(gocore_etcd_client *client,
                                                   const gocore_etcd_kv_listing *page,
@@ -1660,8 +1666,8 @@ typedef void (*gocore_etcd_kv_put_with_prev_callback)(void *user_data,
                                                       gocore_etcd_kv_entry *prev_kv,
                                                       gocore_etcd_error *err);
 
-/* Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL) is
- * the revision of the write.
+/* Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL)
+ * is the revision of the write.
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
@@ -1682,10 +1688,10 @@ gocore_etcd_status gocore_etcd_kv_put_with_prev(gocore_etcd_client *client,
 /* As gocore_etcd_kv_put_with_prev, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns.
  *
- * The other parameters are those of gocore_etcd_kv_put_with_prev. Time limit and closing are as for
+ * The other parameters are those of gocore_etcd_kv_put_with_prev. Timeout and closing are as for
  * gocore_etcd_kv_put_async.
  *
- * Ownership: key and value are copied; the callback owns its entry and error; `user_data` is given back by `user_free`
+ * Ownership: key and value are copied; the callback owns its entry and error; `user_data` is freed by `user_free`
  * after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors:
  * those of gocore_etcd_kv_get_async. Since 0.2.
  */
@@ -1721,10 +1727,10 @@ gocore_etcd_status gocore_etcd_kv_delete_with_prev(gocore_etcd_client *client,
 /* As gocore_etcd_kv_delete_with_prev, without waiting: `callback` runs exactly once with the result, possibly before
  * this returns.
  *
- * The other parameters are those of gocore_etcd_kv_delete_with_prev. Time limit and closing are as for
+ * The other parameters are those of gocore_etcd_kv_delete_with_prev. Timeout and closing are as for
  * gocore_etcd_kv_put_async.
  *
- * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.2.
  */
@@ -1774,7 +1780,7 @@ typedef void (*gocore_etcd_kv_watch_callback)(void *user_data, const gocore_etcd
  * Cost: a snapshot is at most one request for every 1,000 keys. The first watch of a client opens a stream, which the
  * others share. Changes cost no request.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
  * After an error the callback never runs. Since 0.1.
  */
@@ -1907,13 +1913,13 @@ void gocore_etcd_kv_update_free(gocore_etcd_kv_update *update);
  * Calls that depend on whether a key exists.
  */
 
-/* Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the write, or
- * 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
+/* Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the
+ * write, or 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also if
- * the user may not read the key. Since 0.3.
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also
+ * if the user may not read the key. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_put_if_absent(gocore_etcd_client *client,
                                                 const void *key,
@@ -1931,9 +1937,9 @@ gocore_etcd_status gocore_etcd_kv_put_if_absent(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_put_if_absent. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async. Since
- * 0.3.
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
+ * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+ * Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client,
                                                       const void *key,
@@ -1947,8 +1953,8 @@ gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client
                                                       gocore_etcd_user_free user_free,
                                                       gocore_etcd_error **err);
 
-/* Returns a key as soon as it exists: at once, or when somebody writes it. `*entry` is the entry. It keeps waiting while
- * etcd is unavailable.
+/* Returns a key as soon as it exists: at once, or when a client writes it. `*entry` is the entry. It keeps waiting
+ * while etcd is unavailable.
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL. Cost: one request and a watch.
  *
@@ -1963,13 +1969,14 @@ gocore_etcd_status gocore_etcd_kv_wait_for(gocore_etcd_client *client,
                                            gocore_etcd_kv_entry **entry,
                                            gocore_etcd_error **err);
 
-/* As gocore_etcd_kv_wait_for, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/* As gocore_etcd_kv_wait_for, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
  *
  * The other parameters are those of gocore_etcd_kv_wait_for. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its entry and error; `user_data` is given back by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.3.
+ * Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_wait_for_async(gocore_etcd_client *client,
                                                  const void *key,
@@ -1984,23 +1991,25 @@ gocore_etcd_status gocore_etcd_kv_wait_for_async(gocore_etcd_client *client,
 /* =================================================================================================================
  * Keys and values: a view
  *
- * A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While etcd is
- * unavailable, it keeps its last content.
+ * A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While
+ * etcd is unavailable, it keeps its last content.
  */
 
-/* Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error, borrowed
- * for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
+/* Receives the revision of a view that has changed. If etcd denies access to the range, `problem` is the error,
+ * borrowed for the call, and `revision` is 0; the view keeps trying. Otherwise `problem` is NULL.
  */
 typedef void (*gocore_etcd_kv_view_callback)(void *user_data,
                                              int64_t revision,
                                              const gocore_etcd_error *problem);
 
-/* Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the background at
- * once; gocore_etcd_kv_view_wait_synced waits for the result.
+/* Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the
+ * background at once; gocore_etcd_kv_view_wait_synced waits for the result.
  *
- * `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a watch.
+ * `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a
+ * watch.
  *
- * Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
+ * 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_new(gocore_etcd_client *client,
                                            const void *key,
@@ -2029,33 +2038,33 @@ gocore_etcd_kv_listing *gocore_etcd_kv_view_list(const gocore_etcd_kv_view *view
 
 /* The number of keys in the view.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
- * 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
  */
 size_t gocore_etcd_kv_view_len(const gocore_etcd_kv_view *view);
 
 /* The revision of the store up to which the view contains all changes of its range. 0 before the first read.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
- * 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
  */
 int64_t gocore_etcd_kv_view_revision(const gocore_etcd_kv_view *view);
 
 /* For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child. Since
- * 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
+ * Since 0.3.
  */
 int64_t gocore_etcd_kv_view_age(const gocore_etcd_kv_view *view);
 
-/* Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
- * are none. While etcd is unavailable, it keeps waiting.
+/* Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if
+ * there are none. While etcd is unavailable, it keeps waiting.
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
  *
  * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
- * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access to
- * the range: the view keeps trying; CLOSED. Since 0.3.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
+ * to the range: the view keeps trying; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_wait_synced(gocore_etcd_kv_view *view,
                                                    size_t min_keys,
@@ -2066,12 +2075,12 @@ gocore_etcd_status gocore_etcd_kv_view_wait_synced(gocore_etcd_kv_view *view,
 /* Runs `callback` as soon as the range was read, and then whenever the view has changed. `*subscription` is the
  * subscription.
  *
- * A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it is
- * cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
+ * A slow callback runs once for several changes. The subscription continues after gocore_etcd_kv_view_free, until it
+ * is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
  *
- * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
- * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+ * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_on_change(gocore_etcd_kv_view *view,
                                                  gocore_etcd_kv_view_callback callback,
@@ -2204,14 +2213,13 @@ typedef void (*gocore_etcd_lease_callback)(void *user_data,
 /* As gocore_etcd_lease_grant, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns.
  *
- * The other parameters are those of gocore_etcd_lease_grant. At the time limit the callback receives
- * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request
- * is in flight.
+ * The other parameters are those of gocore_etcd_lease_grant. At the timeout the callback receives DEADLINE_EXCEEDED,
+ * and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
  *
- * Ownership: the callback owns its lease and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.2.
+ * Ownership: the callback owns its lease and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+ * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ * runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_grant_async(gocore_etcd_client *client,
                                                  int64_t ttl_ms,
@@ -2227,8 +2235,8 @@ gocore_etcd_status gocore_etcd_lease_grant_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_lease_release.
  *
  * Ownership: borrows `lease`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_release_async(gocore_etcd_lease *lease,
                                                    int64_t timeout_ms,
@@ -2241,7 +2249,7 @@ gocore_etcd_status gocore_etcd_lease_release_async(gocore_etcd_lease *lease,
  * is released (by gocore_etcd_lease_release, by freeing it, by closing the client); the subscription ends then.
  * `*subscription` is the subscription.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. The subscription does not keep the lease alive. Errors: INVALID_ARGUMENT;
  * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
  */
@@ -2256,10 +2264,10 @@ gocore_etcd_status gocore_etcd_lease_on_lost(gocore_etcd_lease *lease,
  * Leases by id
  *
  * Leases that the program renews itself, by their id. A lease ends when its TTL has passed without a renewal, or when
- * it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a lease
- * that is renewed automatically, use gocore_etcd_lease_grant.
+ * it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a
+ * lease that is renewed automatically, use gocore_etcd_lease_grant.
  *
- * Each call is retried until its time limit, because a second copy of these requests has no effect.
+ * Each call is retried until its timeout, because a second copy of these requests has no effect.
  */
 
 /* What to read about a lease. */
@@ -2276,17 +2284,17 @@ typedef struct gocore_etcd_time_to_live_options {
 #define GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT \
     { sizeof(gocore_etcd_time_to_live_options), 0, 0 }
 
-/* Receives the result of gocore_etcd_leases_grant_async, the id of the lease, or of gocore_etcd_leases_renew_async, its
- * TTL in milliseconds. With another status than GOCORE_ETCD_STATUS_OK, `number` is 0, and the callback owns `err` and
- * must free it.
+/* Receives the result of gocore_etcd_leases_grant_async, the id of the lease, or of gocore_etcd_leases_renew_async,
+ * its TTL in milliseconds. With another status than GOCORE_ETCD_STATUS_OK, `number` is 0, and the callback owns `err`
+ * and must free it.
  */
 typedef void (*gocore_etcd_leases_callback)(void *user_data,
                                             gocore_etcd_status status,
                                             int64_t number,
                                             gocore_etcd_error *err);
 
-/* Receives the result of gocore_etcd_leases_time_to_live_async. With GOCORE_ETCD_STATUS_OK `info` is the lease, or NULL
- * if it does not exist, and `err` is NULL. Otherwise `info` is NULL. The callback owns both and must free them.
+/* Receives the result of gocore_etcd_leases_time_to_live_async. With GOCORE_ETCD_STATUS_OK `info` is the lease, or
+ * NULL if it does not exist, and `err` is NULL. Otherwise `info` is NULL. The callback owns both and must free them.
  */
 typedef void (*gocore_etcd_leases_time_to_live_callback)(void *user_data,
                                                          gocore_etcd_status status,
@@ -2322,14 +2330,14 @@ gocore_etcd_status gocore_etcd_leases_renew(gocore_etcd_client *client,
                                             int64_t *ttl_ms,
                                             gocore_etcd_error **err);
 
-/* Reads how long a lease still lives, and its keys if `options` asks for them. `*info` is the lease, or NULL if it does
- * not exist (any more). Both are GOCORE_ETCD_STATUS_OK.
+/* Reads how long a lease still lives, and its keys if `options` asks for them. `*info` is the lease, or NULL if it
+ * does not exist (any more). Both are GOCORE_ETCD_STATUS_OK.
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
  * Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above
- * 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
- * CLOSED. Since 0.2.
+ * 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ * unavailable; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_time_to_live(gocore_etcd_client *client,
                                                    int64_t id,
@@ -2343,20 +2351,20 @@ gocore_etcd_status gocore_etcd_leases_time_to_live(gocore_etcd_client *client,
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
  * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0;
- * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may have
- * been revoked; CLOSED. Since 0.2.
+ * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may
+ * have been revoked; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_revoke(gocore_etcd_client *client,
                                              int64_t id,
                                              int64_t timeout_ms,
                                              gocore_etcd_error **err);
 
-/* As gocore_etcd_leases_grant, without waiting: `callback` runs exactly once with the id, possibly before this returns.
+/* As gocore_etcd_leases_grant, without waiting: `callback` runs exactly once with the id, possibly before this
+ * returns.
  *
- * The other parameters are those of gocore_etcd_leases_grant. Time limit and closing are as for
- * gocore_etcd_kv_get_async.
+ * The other parameters are those of gocore_etcd_leases_grant. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
  * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
  * Since 0.2.
  */
@@ -2371,10 +2379,9 @@ gocore_etcd_status gocore_etcd_leases_grant_async(gocore_etcd_client *client,
 /* As gocore_etcd_leases_renew, without waiting: `callback` runs exactly once with the TTL in milliseconds, possibly
  * before this returns.
  *
- * The other parameters are those of gocore_etcd_leases_renew. Time limit and closing are as for
- * gocore_etcd_kv_get_async.
+ * The other parameters are those of gocore_etcd_leases_renew. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
  * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
  * Since 0.2.
  */
@@ -2389,11 +2396,11 @@ gocore_etcd_status gocore_etcd_leases_renew_async(gocore_etcd_client *client,
 /* As gocore_etcd_leases_time_to_live, without waiting: `callback` runs exactly once with the result, possibly before
  * this returns.
  *
- * The other parameters are those of gocore_etcd_leases_time_to_live. Time limit and closing are as for
+ * The other parameters are those of gocore_etcd_leases_time_to_live. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_time_to_live_async(gocore_etcd_client *client,
@@ -2408,10 +2415,10 @@ gocore_etcd_status gocore_etcd_leases_time_to_live_async(gocore_etcd_client *cli
 /* As gocore_etcd_leases_revoke, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns.
  *
- * The other parameters are those of gocore_etcd_leases_revoke. Time limit and closing are as for
+ * The other parameters are those of gocore_etcd_leases_revoke. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its error; `user_data` is given back by `user_free` after the callback, or before this
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
  * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
  * Since 0.2.
  */
@@ -2469,8 +2476,8 @@ typedef void (*gocore_etcd_leases_list_callback)(void *user_data,
                                                  gocore_etcd_lease_listing *listing,
                                                  gocore_etcd_error *err);
 
-/* Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease that
- * was just granted at another member may be missing.
+/* Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease
+ * that was just granted at another member may be missing.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
@@ -2488,8 +2495,8 @@ gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_leases_list_async(gocore_etcd_client *client,
@@ -2524,16 +2531,16 @@ void gocore_etcd_lease_listing_free(gocore_etcd_lease_listing *listing);
  * timeout.
  */
 
-/* Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status than
- * GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
+/* Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status
+ * than GOCORE_ETCD_STATUS_OK, `listing` is NULL. The callback owns it and `err`, and must free them.
  */
 typedef void (*gocore_etcd_cluster_members_callback)(void *user_data,
                                                      gocore_etcd_status status,
                                                      gocore_etcd_member_listing *listing,
                                                      gocore_etcd_error *err);
 
-/* Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK, `revision`
- * is 0, and the callback owns `err` and must free it.
+/* Receives the result of gocore_etcd_cluster_revision_async. With another status than GOCORE_ETCD_STATUS_OK,
+ * `revision` is 0, and the callback owns `err` and must free it.
  */
 typedef void (*gocore_etcd_cluster_revision_callback)(void *user_data,
                                                       gocore_etcd_status status,
@@ -2559,8 +2566,8 @@ gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
@@ -2573,8 +2580,8 @@ gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
 /* Lists the members, sorted by name, each with its status. Works without a quorum.
  *
  * The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
- * and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error then
- * says why.
+ * and token. For a member that does not answer, the call waits until the timeout; gocore_etcd_member_listing_error
+ * then says why.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
  * addresses; no proposal.
@@ -2591,10 +2598,11 @@ gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
 /* As gocore_etcd_cluster_status, without waiting: `callback` runs exactly once with the result, possibly before this
  * returns.
  *
- * The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for gocore_etcd_kv_get_async.
+ * The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for
+ * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_status_async(gocore_etcd_client *client,
@@ -2623,8 +2631,8 @@ gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_revision_async(gocore_etcd_client *client,
@@ -2634,13 +2642,13 @@ gocore_etcd_status gocore_etcd_cluster_revision_async(gocore_etcd_client *client
                                                       gocore_etcd_user_free user_free,
                                                       gocore_etcd_error **err);
 
-/* Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if that
- * history was removed already.
+/* Removes the history before `revision`, for all keys of all users. The current values stay. It is not an error if
+ * that history was removed already.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or was
- * not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or
+ * was not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
  * unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
@@ -2654,8 +2662,8 @@ gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_compact_async(gocore_etcd_client *client,
@@ -2789,17 +2797,17 @@ typedef void (*gocore_etcd_raw_call_callback)(void *user_data,
                                               gocore_etcd_raw_response *response,
                                               gocore_etcd_error *err);
 
-/* Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are protobuf
- * bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
+/* Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are
+ * protobuf bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
  *
  * `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
  * treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request; the proposals depend on the method.
  *
- * Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is not
- * a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED if
- * etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
+ * not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
+ * if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
                                                const char *method,
@@ -2815,8 +2823,8 @@ gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
  * gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its result and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_client_raw_call_async(gocore_etcd_client *client,
@@ -2847,14 +2855,14 @@ void gocore_etcd_raw_response_free(gocore_etcd_raw_response *response);
  *
  * Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
  *
- * With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is
- * then the writer. All are in one queue, and nobody passes a writer.
+ * With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is then
+ * the writer. All are in one queue, and no contender passes a writer.
  *
  * A lock is reported as lost before the server can give it to the next contender. This holds while clocks run at the
  * same rate within the margin (2 % of the TTL, at least 50 ms, at most 500 ms) and the server keeps its leases: no
  * revoke, delete or restore by hand, and etcd 3.4.38, 3.5.23, 3.6.5 or newer. Beyond these conditions the fencing
  * token protects: guarded writes to etcd always, other systems if they check it. Tokens increase from owner to owner
- * until the cluster is restored from a backup; then they start anew.
+ * until the cluster is restored from a backup; then they start over.
  *
  * Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
  * ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
@@ -2867,13 +2875,13 @@ typedef struct gocore_etcd_lock_options {
     /* How long after this process dies or loses its network the next contender can acquire the lock. 0 is the default
        of 30 s; anything else is rounded up to whole seconds, and what the server grants counts. */
     int64_t ttl_ms;
-    /* 1: try only once. If somebody else holds the lock or waits for it, the call fails with DEADLINE_EXCEEDED at
+    /* 1: try only once. If another client holds the lock or waits for it, the call fails with DEADLINE_EXCEEDED at
        once. 0: wait for the lock. */
     int32_t once;
     /* Must be zero. */
     int32_t reserved;
-    /* Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more holders
-       than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3. */
+    /* Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+       holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3. */
     int64_t limit;
     /* 1: hold the lock as a reader, together with other readers. Since 0.3. */
     int32_t shared;
@@ -2889,8 +2897,7 @@ typedef struct gocore_etcd_lock_options {
  *
  * `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
- * request timeout. `cancel` may be NULL. After a time limit or cancellation, the call leaves the queue in the
- * background.
+ * request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
  *
  * Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
  * machines do. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and
@@ -2922,7 +2929,7 @@ gocore_etcd_status gocore_etcd_lock_try_acquire(gocore_etcd_client *client,
 /* The full key of the lock in etcd, without the part that identifies the contender, for reading and watching keys. The
  * functions for locks take the key below the prefix.
  *
- * Ownership: text that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
  */
 const char *gocore_etcd_lock_key(const gocore_etcd_lock *lock);
 
@@ -3028,13 +3035,13 @@ typedef void (*gocore_etcd_lock_callback)(void *user_data,
  * returns.
  *
  * The other parameters are those of gocore_etcd_lock_acquire. The callback receives CANCELLED after cancellation,
- * DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the lock was acquired
- * first. The client's handle may be freed while the call is in flight.
+ * DEADLINE_EXCEEDED at the timeout, and CLOSED if the client is closed meanwhile, unless the lock was acquired first.
+ * The client's handle may be freed while the call is in flight.
  *
- * Ownership: the callback owns its lock and error; `user_data` is given back by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.1.
+ * Ownership: the callback owns its lock and error; `user_data` is freed by `user_free` after the callback, or before
+ * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
+ * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ * runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_acquire_async(gocore_etcd_client *client,
                                                   const char *key,
@@ -3052,9 +3059,9 @@ gocore_etcd_status gocore_etcd_lock_acquire_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_lock_unlock.
  *
  * Ownership: borrows `lock`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lock_unlock_async(gocore_etcd_lock *lock,
                                                  int64_t timeout_ms,
@@ -3067,7 +3074,7 @@ gocore_etcd_status gocore_etcd_lock_unlock_async(gocore_etcd_lock *lock,
  * released (by gocore_etcd_lock_unlock, by freeing it, by closing the client); the subscription ends then.
  * `*subscription` is the subscription.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. The subscription does not keep the lock held. Errors: INVALID_ARGUMENT;
  * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
  */
@@ -3112,7 +3119,7 @@ gocore_etcd_status gocore_etcd_contenders_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_contenders_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
  * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
  * never runs. Since 0.3.
@@ -3261,8 +3268,8 @@ typedef void (*gocore_etcd_once_callback)(void *user_data,
 /* Starts the job `name` if no host has started it in this period. `*run` is the run.
  *
  * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
- * NULL. It is also the result, with a warning in the log, while an earlier run or somebody else holds the lock `name`.
- * The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * NULL. It is also the result, with a warning in the log, while an earlier run or another client holds the lock
+ * `name`. The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
  * Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
  * MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
@@ -3280,7 +3287,7 @@ gocore_etcd_status gocore_etcd_job_once(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_job_once.
  *
- * Ownership: the callback owns its run and error; `user_data` is given back by `user_free` after the callback, or before
+ * Ownership: the callback owns its run and error; `user_data` is freed by `user_free` after the callback, or before
  * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
  * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
  * runs. Since 0.3.
@@ -3334,7 +3341,7 @@ gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
  * The other parameters are those of gocore_etcd_run_finish.
  *
  * Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
  * error the callback never runs. Since 0.3.
  */
@@ -3396,7 +3403,7 @@ gocore_etcd_status gocore_etcd_jobs_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_jobs_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
  * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
  * never runs. Since 0.3.
@@ -3505,7 +3512,7 @@ int64_t gocore_etcd_job_token(const gocore_etcd_job *job);
 typedef struct gocore_etcd_metadata {
     /* The name of the entry. Each name may occur only once. */
     const char *key;
-    /* Any text. */
+    /* Any string. */
     const char *value;
 } gocore_etcd_metadata;
 
@@ -3530,7 +3537,7 @@ typedef struct gocore_etcd_descriptor {
     { sizeof(gocore_etcd_descriptor), NULL, NULL, NULL, NULL, 0 }
 
 /* Creates an instance from a description, for example to report the result of a call if the program has kept only the
- * texts of an instance. `*instance` is the instance.
+ * strings of an instance. `*instance` is the instance.
  *
  * Ownership: the caller frees `*instance` and `*err`; `descriptor` is only read during the call. Threads: any; never
  * waits. Errors: INVALID_ARGUMENT. Since 0.2.
@@ -3541,8 +3548,8 @@ gocore_etcd_status gocore_etcd_instance_new(const gocore_etcd_descriptor *descri
 
 /* The name of the service. `*len` (which may be NULL) is its length.
  *
- * Ownership: UTF-8 text that lives as long as `instance`. It ends with NUL, and contains further NULs only if another
- * program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a UTF-8 string that lives as long as `instance`. It ends with NUL, and contains further NULs only if
+ * another program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_name(const gocore_etcd_instance *instance,
                                       size_t *len);
@@ -3607,16 +3614,16 @@ void gocore_etcd_instance_free(gocore_etcd_instance *instance);
 /* =================================================================================================================
  * Registration
  *
- * Keeps an instance of a service in etcd while its process lives. If the instance disappears without the owner's doing
- * (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest descriptor, as
- * soon as etcd answers, until the owner deregisters it. When another process registers the same id, the newer
- * registration wins; the older one reports a conflict and stops.
+ * Keeps an instance of a service in etcd while its process lives. If the instance disappears for another reason than
+ * deregistration (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest
+ * descriptor, as soon as etcd answers, until the owner deregisters it. When another process registers the same id, the
+ * newer registration wins; the older one reports a conflict and stops.
  *
  * Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
  */
 
-/* A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends with
- * NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
+/* A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends
+ * with NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
  */
 typedef bool (*gocore_etcd_health_check)(void *user_data, char *why, size_t why_len);
 
@@ -3631,22 +3638,22 @@ typedef struct gocore_etcd_register_options {
     int32_t exclusive;
     /* Must be zero. */
     int32_t reserved;
-    /* 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, and the state is
-       RECOVERING until then. `timeout_ms` of the call is ignored. 0: wait. */
+    /* 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, and the state
+       is RECOVERING until then. `timeout_ms` of the call is ignored. 0: wait. */
     int32_t background;
     /* Must be zero. */
     int32_t reserved_2;
     /* The instance is listed only while this check passes. The first check runs before the instance is listed. Each
        change is logged with its reason. NULL: no check. Since 0.3, as all fields below.
        
-       Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check has
-       passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the background, or
-       with gocore_etcd_registry_register_async. */
+       Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check
+       has passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the
+       background, or with gocore_etcd_registry_register_async. */
     gocore_etcd_health_check check;
     /* Passed to `check`. */
     void *check_user_data;
-    /* Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned. May be
-       NULL. */
+    /* Runs once with `check_user_data`, after the registration has ended or failed and the last check has returned.
+       May be NULL. */
     gocore_etcd_user_free check_user_free;
     /* The time from the end of one check to the start of the next. 0 is the default of 5 s. */
     int64_t check_interval_ms;
@@ -3693,14 +3700,14 @@ gocore_etcd_status gocore_etcd_registry_register(gocore_etcd_client *client,
 /* As gocore_etcd_registry_register, without waiting: `callback` runs exactly once with the result, possibly before
  * this returns.
  *
- * The other parameters are those of gocore_etcd_registry_register. At the time limit the callback receives
+ * The other parameters are those of gocore_etcd_registry_register. At the timeout the callback receives
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the call is
  * in flight.
  *
- * Ownership: the callback owns its registration and error; `user_data` is given back by `user_free` after the
- * callback, or before this returns an error; `descriptor` is only read during the call; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if
- * the system provides no thread. After an error the callback never runs. Since 0.2.
+ * Ownership: the callback owns its registration and error; `user_data` is freed by `user_free` after the callback, or
+ * before this returns an error; `descriptor` is only read during the call; the caller frees `*err`. Threads: any;
+ * never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registry_register_async(gocore_etcd_client *client,
                                                        const gocore_etcd_descriptor *descriptor,
@@ -3754,8 +3761,8 @@ typedef struct gocore_etcd_descriptor_update {
 
 /* The full key of the instance in etcd, for reading and watching keys.
  *
- * Ownership: text that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors: none.
- * Since 0.2.
+ * Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors:
+ * none. Since 0.2.
  */
 const char *gocore_etcd_registration_key(const gocore_etcd_registration *registration);
 
@@ -3805,8 +3812,8 @@ gocore_etcd_status gocore_etcd_registration_update(gocore_etcd_registration *reg
  * already.
  *
  * Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers; CONFLICT
- * if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+ * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers;
+ * CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_pause(gocore_etcd_registration *registration,
                                                   int64_t timeout_ms,
@@ -3838,14 +3845,14 @@ gocore_etcd_status gocore_etcd_registration_deregister(gocore_etcd_registration 
                                                        int64_t timeout_ms,
                                                        gocore_etcd_error **err);
 
-/* Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has returned
- * and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
+/* Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has
+ * returned and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
  *
- * Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`;
- * blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
- * DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+ * Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
+ * `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
+ * then; DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_registration_cancel_wait(gocore_etcd_registration *registration,
                                                         int64_t timeout_ms,
@@ -3860,13 +3867,19 @@ gocore_etcd_status gocore_etcd_registration_cancel_wait(gocore_etcd_registration
 void gocore_etcd_registration_free(gocore_etcd_registration *registration);
 
 /* =================================================================================================================
- * Registration: callbacks
+ * States of registrations
  *
- * Changing and ending a registration without blocking, and a callback for its state.
+ * Registered instances and published keys report their state in the same way.
  */
 
 /* Receives the state of a registration: one of GOCORE_ETCD_REGISTRATION_…. */
 typedef void (*gocore_etcd_registration_state_callback)(void *user_data, int32_t state);
+
+/* =================================================================================================================
+ * Registration: callbacks
+ *
+ * Changing and ending a registration without blocking, and a callback for its state.
+ */
 
 /* Runs `callback` with the current state of the registration, and then at every change. `*subscription` is the
  * subscription.
@@ -3876,7 +3889,7 @@ typedef void (*gocore_etcd_registration_state_callback)(void *user_data, int32_t
  * subscription has ended.
  *
  * Ownership: borrows `registration`, which it does not keep registered; the caller frees `*subscription` (which ends
- * it) and `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * it) and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
  * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_on_state(gocore_etcd_registration *registration,
@@ -3892,10 +3905,10 @@ gocore_etcd_status gocore_etcd_registration_on_state(gocore_etcd_registration *r
  * The other parameters are those of gocore_etcd_registration_update.
  *
  * Ownership: borrows `registration`, which may be freed at once: it is then deregistered after the change; `update` is
- * only read during the call; the callback owns its error; `user_data` is given back by `user_free` after the callback,
- * or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT:
- * nothing changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an
- * error the callback never runs. Since 0.2.
+ * only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing
+ * changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an error the
+ * callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_update_async(gocore_etcd_registration *registration,
                                                          const gocore_etcd_descriptor_update *update,
@@ -3905,15 +3918,16 @@ gocore_etcd_status gocore_etcd_registration_update_async(gocore_etcd_registratio
                                                          gocore_etcd_user_free user_free,
                                                          gocore_etcd_error **err);
 
-/* As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before this
- * returns.
+/* As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before
+ * this returns.
  *
  * The other parameters are those of gocore_etcd_registration_pause.
  *
- * Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered; the
- * callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an error;
- * the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if
- * the system provides no thread: the instance is removed nevertheless. After an error the callback never runs. Since 0.2.
+ * Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered;
+ * the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
+ * error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes;
+ * RESOURCE_EXHAUSTED if the system provides no thread: the instance is removed nevertheless. After an error the
+ * callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_pause_async(gocore_etcd_registration *registration,
                                                         int64_t timeout_ms,
@@ -3922,13 +3936,13 @@ gocore_etcd_status gocore_etcd_registration_pause_async(gocore_etcd_registration
                                                         gocore_etcd_user_free user_free,
                                                         gocore_etcd_error **err);
 
-/* As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before this
- * returns.
+/* As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before
+ * this returns.
  *
  * The other parameters are those of gocore_etcd_registration_resume.
  *
  * Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
  * Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_resume_async(gocore_etcd_registration *registration,
@@ -3944,9 +3958,9 @@ gocore_etcd_status gocore_etcd_registration_resume_async(gocore_etcd_registratio
  * The other parameters are those of gocore_etcd_registration_deregister.
  *
  * Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
- * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.2.
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+ * After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_deregister_async(gocore_etcd_registration *registration,
                                                              int64_t timeout_ms,
@@ -3958,17 +3972,18 @@ gocore_etcd_status gocore_etcd_registration_deregister_async(gocore_etcd_registr
 /* =================================================================================================================
  * Published keys
  *
- * A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer than
- * the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest value as soon
- * as etcd answers. If another process writes it under a lease, that process keeps it, and the state becomes CONFLICT.
+ * A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer
+ * than the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest
+ * value as soon as etcd answers. If another process writes it under a lease, that process keeps it, and the state
+ * becomes CONFLICT.
  */
 
 /* Options for publishing a key. */
 typedef struct gocore_etcd_publish_options {
     /* Set by GOCORE_ETCD_PUBLISH_OPTIONS_INIT. */
     size_t struct_size;
-    /* How long after this process dies or loses its network others still see the key. 0 is the default of 15 s; anything
-       else is rounded up to whole seconds, and what the server grants counts. */
+    /* How long after this process dies or loses its network others still see the key. 0 is the default of 15 s;
+       anything else is rounded up to whole seconds, and what the server grants counts. */
     int64_t ttl_ms;
     /* 1: refuse a key that exists already, with ALREADY_EXISTS. 0: replace it. */
     int32_t exclusive;
@@ -3988,11 +4003,11 @@ typedef void (*gocore_etcd_publication_callback)(void *user_data,
                                                  gocore_etcd_publication *publication,
                                                  gocore_etcd_error *err);
 
-/* Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or NULL on
- * failure. The value has at most 1 MiB.
+/* Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or
+ * NULL on failure. The value has at most 1 MiB.
  *
- * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is removed
- * in the background, at the latest when its lease ends.
+ * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is
+ * removed in the background, at the latest when its lease ends.
  *
  * Cost: two requests; then one message every third of the TTL.
  *
@@ -4010,11 +4025,12 @@ gocore_etcd_status gocore_etcd_kv_publish(gocore_etcd_client *client,
                                           gocore_etcd_publication **publication,
                                           gocore_etcd_error **err);
 
-/* As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/* As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this
+ * returns.
  *
  * The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its publication and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its publication and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_kv_get_async. Since 0.3.
  */
@@ -4038,31 +4054,31 @@ gocore_etcd_status gocore_etcd_kv_publish_async(gocore_etcd_client *client,
 
 /* The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors:
+ * none. Since 0.3.
  */
 const uint8_t *gocore_etcd_publication_key(const gocore_etcd_publication *publication,
                                            size_t *len);
 
 /* The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
  *
- * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+ * child. Since 0.3.
  */
 int64_t gocore_etcd_publication_lease_id(const gocore_etcd_publication *publication);
 
 /* The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
  *
- * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+ * child. Since 0.3.
  */
 int32_t gocore_etcd_publication_state(const gocore_etcd_publication *publication);
 
 /* Runs `callback` with the current state, and then at every change, as gocore_etcd_registration_on_state does.
  * `*subscription` is the subscription.
  *
- * Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it) and
- * `*err`; `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it)
+ * and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
  * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_on_state(gocore_etcd_publication *publication,
@@ -4091,10 +4107,10 @@ gocore_etcd_status gocore_etcd_publication_update(gocore_etcd_publication *publi
  *
  * The other parameters are those of gocore_etcd_publication_update.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_update_async(gocore_etcd_publication *publication,
                                                         const void *value,
@@ -4121,10 +4137,10 @@ gocore_etcd_status gocore_etcd_publication_pause(gocore_etcd_publication *public
  *
  * The other parameters are those of gocore_etcd_publication_pause.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *publication,
                                                        int64_t timeout_ms,
@@ -4149,10 +4165,10 @@ gocore_etcd_status gocore_etcd_publication_resume(gocore_etcd_publication *publi
  *
  * The other parameters are those of gocore_etcd_publication_resume.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_resume_async(gocore_etcd_publication *publication,
                                                         int64_t timeout_ms,
@@ -4178,10 +4194,10 @@ gocore_etcd_status gocore_etcd_publication_unpublish(gocore_etcd_publication *pu
  *
  * The other parameters are those of gocore_etcd_publication_unpublish.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_unpublish_async(gocore_etcd_publication *publication,
                                                            int64_t timeout_ms,
@@ -4190,10 +4206,11 @@ gocore_etcd_status gocore_etcd_publication_unpublish_async(gocore_etcd_publicati
                                                            gocore_etcd_user_free user_free,
                                                            gocore_etcd_error **err);
 
-/* Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits for
- * that. NULL is allowed.
+/* Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits
+ * for that. NULL is allowed.
  *
- * Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ * Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
+ * 0.3.
  */
 void gocore_etcd_publication_free(gocore_etcd_publication *publication);
 
@@ -4254,10 +4271,10 @@ gocore_etcd_status gocore_etcd_discovery_discover(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_discovery_discover.
  *
- * Ownership: the callback owns its instances and error; `user_data` is given back by `user_free` after the callback,
- * or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
- * callback never runs. Since 0.2.
+ * Ownership: the callback owns its instances and error; `user_data` is freed by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+ * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ * never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_discover_async(gocore_etcd_client *client,
                                                         const char *name,
@@ -4270,9 +4287,9 @@ gocore_etcd_status gocore_etcd_discovery_discover_async(gocore_etcd_client *clie
 /* Returns the names of all services that have an entry. `*services` is the listing. It includes services whose only
  * entry cannot be read; gocore_etcd_discovery_discover reports what is wrong with it.
  *
- * This reads the entries of all services, so it is meant for people and tools, not for frequent calls. `timeout_ms`: 0
- * is the client's request timeout, which is also the maximum for each request. Cost: one request for every 1,000
- * entries, no proposal.
+ * This reads the entries of all services, so it is meant for operators and tools, not for frequent calls.
+ * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
+ * every 1,000 entries, no proposal.
  *
  * Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of
  * gocore_etcd_discovery_discover. Since 0.2.
@@ -4287,7 +4304,7 @@ gocore_etcd_status gocore_etcd_discovery_services(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_discovery_services.
  *
- * Ownership: the callback owns its services and error; `user_data` is given back by `user_free` after the callback, or
+ * Ownership: the callback owns its services and error; `user_data` is freed by `user_free` after the callback, or
  * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
  * gocore_etcd_discovery_discover_async. Since 0.2.
  */
@@ -4303,7 +4320,7 @@ gocore_etcd_status gocore_etcd_discovery_services_async(gocore_etcd_client *clie
  *
  * Applying the events in order always gives the correct list of instances. A lost connection or a restart of etcd
  * loses no event. Some changes can no longer be read: after a compaction while etcd was unavailable, after a restore
- * of the cluster, whose revisions start anew, or when a slow callback has more unread changes than are kept, see
+ * of the cluster, whose revisions start over, or when a slow callback has more unread changes than are kept, see
  * gocore_etcd_kv_watch. Then the events are the differences between the last known and the current instances. Writing
  * an instance again without a change gives no event.
  *
@@ -4313,7 +4330,7 @@ gocore_etcd_status gocore_etcd_discovery_services_async(gocore_etcd_client *clie
  * Cost: one request for every 1,000 entries, and one message for each change. The first watch of a client opens a
  * stream, which the others share.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
  * After an error the callback never runs. Since 0.2.
  */
@@ -4369,8 +4386,8 @@ const gocore_etcd_error *gocore_etcd_instance_listing_problem(const gocore_etcd_
 /* The key of the entry at `index` of those that could not be read, or NULL beyond the last. `*len` (which may be NULL)
  * is its length. Bytes that are not UTF-8 are replaced.
  *
- * Ownership: text that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
+ * Since 0.1.
  */
 const char *gocore_etcd_instance_listing_problem_key(const gocore_etcd_instance_listing *listing,
                                                      size_t index,
@@ -4398,8 +4415,8 @@ size_t gocore_etcd_service_listing_len(const gocore_etcd_service_listing *listin
 
 /* The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
  *
- * Ownership: UTF-8 text that lives as long as `listing`. It ends with NUL, and contains further NULs only if another
- * program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a UTF-8 string that lives as long as `listing`. It ends with NUL, and contains further NULs only if
+ * another program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
  */
 const char *gocore_etcd_service_listing_name(const gocore_etcd_service_listing *listing,
                                              size_t index,
@@ -4479,7 +4496,7 @@ void gocore_etcd_service_event_free(gocore_etcd_service_event *event);
  * Discovery: a view
  *
  * A local list of a service's instances. It is kept up to date in the background, and reading it needs no request.
- * While etcd is unavailable, the list keeps its last content. The instances themselves may be well, so keep calling
+ * While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep calling
  * them.
  */
 
@@ -4487,9 +4504,9 @@ void gocore_etcd_service_event_free(gocore_etcd_service_event *event);
 typedef struct gocore_etcd_view_options {
     /* Set by GOCORE_ETCD_VIEW_OPTIONS_INIT. */
     size_t struct_size;
-    /* When no instance is left in etcd, for how many milliseconds the view goes on showing the last ones: for the day on
-       which all instances lose etcd and go on working. Those that have left the list within 30 s before count as the last
-       ones. As soon as one is registered again, the list is that of etcd. 0: not at all. */
+    /* When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones: in case all
+       instances lose their connection to etcd but keep working. Those that have left the list within 30 s before count
+       as the last ones. As soon as one is registered again, the list is that of etcd. 0: not at all. */
     int64_t keep_last_ms;
 } gocore_etcd_view_options;
 
@@ -4537,7 +4554,7 @@ gocore_etcd_status gocore_etcd_discovery_view_with(gocore_etcd_client *client,
 gocore_etcd_instance_listing *gocore_etcd_service_view_instances(const gocore_etcd_service_view *view);
 
 /* Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
- * random instance, so that the clients of a fleet do not all call the same instance first.
+ * random instance, so that the clients of a fleet do not all canyway instance first.
  *
  * Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
  * Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -4590,7 +4607,7 @@ gocore_etcd_status gocore_etcd_service_view_wait_synced(gocore_etcd_service_view
  * until it is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that. `user_free`
  * runs when it has ended.
  *
- * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by
+ * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
  * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
  * thread. After an error the callback never runs. Since 0.2.
  */
@@ -4613,8 +4630,8 @@ void gocore_etcd_service_view_free(gocore_etcd_service_view *view);
  * Which instance of a view the next call uses. Nothing here sends a request or waits.
  */
 
-/* Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread, during
- * the call, and may use the view.
+/* Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread,
+ * during the call, and may use the view.
  */
 typedef bool (*gocore_etcd_instance_filter)(void *user_data, const gocore_etcd_instance *instance);
 
@@ -4626,22 +4643,23 @@ typedef struct gocore_etcd_pick_options {
     const struct gocore_etcd_metadata *metadata;
     /* How many entries there are. */
     size_t metadata_len;
-    /* Only instances for which this returns true. NULL: all. */
+    /* Only instances for which this returns true. It runs with signals blocked. NULL: all. */
     gocore_etcd_instance_filter filter;
     /* Passed to `filter`. */
     void *user_data;
-    /* Chooses the instance by this text instead of in turn (consistent hashing). Every process, in every language,
+    /* Chooses the instance by this string instead of in turn (consistent hashing). Every process, in every language,
        chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
        NULL: in turn. */
     const char *key;
-    /* 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight": a
-       number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the log
-       has a warning. 0: the shares are equal. */
+    /* 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight":
+       a number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
+       log has a warning. 0: the shares are equal. */
     int32_t weighted;
     /* Must be zero. */
     int32_t reserved;
-    /* Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are the
-       fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since 0.3. */
+    /* Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are
+       the fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since
+       0.3. */
     const struct gocore_etcd_metadata *prefer;
     /* How many entries there are. */
     size_t prefer_len;
@@ -4651,12 +4669,12 @@ typedef struct gocore_etcd_pick_options {
 #define GOCORE_ETCD_PICK_OPTIONS_INIT \
     { sizeof(gocore_etcd_pick_options), NULL, 0, 0, NULL, NULL, 0, 0, NULL, 0 }
 
-/* Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is the
- * instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at every
- * instance of the service.
+/* Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is
+ * the instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at
+ * every instance of the service.
  *
- * Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never waits.
- * Errors: INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never
+ * waits. Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_view *view,
                                                       const gocore_etcd_pick_options *options,
@@ -4664,8 +4682,8 @@ gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_
                                                       gocore_etcd_error **err);
 
 /* Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
- * gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call, or
- * NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+ * gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call,
+ * or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
  *
  * Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
  * Errors: INVALID_ARGUMENT. Since 0.3.
@@ -4681,8 +4699,8 @@ gocore_etcd_status gocore_etcd_service_view_call(const gocore_etcd_service_view 
  */
 const gocore_etcd_instance *gocore_etcd_service_call_instance(const gocore_etcd_service_call *call);
 
-/* Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after this
- * call began.
+/* Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
+ * this call began.
  *
  * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
  * does nothing. Since 0.3.
@@ -4702,10 +4720,10 @@ void gocore_etcd_service_call_failed(const gocore_etcd_service_call *call);
  */
 void gocore_etcd_service_call_free(gocore_etcd_service_call *call);
 
-/* Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for 20
- * s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one every 20
- * s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are avoided, all are
- * returned again.
+/* Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for
+ * 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one
+ * every 20 s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are
+ * avoided, all are returned again.
  *
  * This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at this
  * address.
@@ -4717,7 +4735,7 @@ void gocore_etcd_service_view_report_failure(const gocore_etcd_service_view *vie
                                              const gocore_etcd_instance *instance);
 
 /* Reports that a call of `instance` has succeeded, which ends the effect of gocore_etcd_service_view_report_failure.
- * It does so even if the call began before the failure; gocore_etcd_service_view_call tells these cases apart.
+ * It does so even if the call began before the failure; gocore_etcd_service_view_call distinguishes these cases.
  *
  * Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
  * does nothing. Since 0.2.
@@ -4730,37 +4748,12 @@ void gocore_etcd_service_view_report_success(const gocore_etcd_service_view *vie
  *
  * A source stores one configuration document: in etcd, where every value has a key of its own, or in a YAML file.
  *
- * Documents are JSON objects, as text. Types are kept: 1 is an integer and 1.0 is not. Infinities and NaN, which JSON
- * lacks, are written as {"$float": "inf"}, {"$float": "-inf"} and {"$float": "nan"}. In etcd, names are stored in
+ * Documents are JSON objects in strings. Types are kept: 1 is an integer and 1.0 is not. Infinities and NaN, which
+ * JSON lacks, are written as {"$float": "inf"}, {"$float": "-inf"} and {"$float": "nan"}. In etcd, names are stored in
  * lower case.
  *
  * Programs that use the Go package go-core/etcd read and write the same configurations.
  */
-
-/* Options for opening a configuration in etcd. */
-typedef struct gocore_etcd_config_source_options {
-    /* Set by GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT. */
-    size_t struct_size;
-    /* 1: allow a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
-       "billing": loading "billing" returns them too, and saving it deletes them. The Go package behaves the same way.
-       0: refuse such a name. */
-    int32_t allow_nested_name;
-    /* Must be zero. */
-    int32_t reserved;
-    /* 1: each save that changes something records a version; see "Configuration documents: history". 0: none does. */
-    int32_t history;
-    /* Must be zero. */
-    int32_t reserved_2;
-    /* How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else 100. */
-    int64_t history_max_versions;
-    /* How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
-       version was recorded with, or else 8 MiB. */
-    int64_t history_max_bytes;
-} gocore_etcd_config_source_options;
-
-/* Every field of gocore_etcd_config_source_options at its default. */
-#define GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_config_source_options), 0, 0, 0, 0, 0, 0 }
 
 /* Options for saving a document. */
 typedef struct gocore_etcd_config_save_options {
@@ -4777,6 +4770,32 @@ typedef struct gocore_etcd_config_save_options {
 /* Every field of gocore_etcd_config_save_options at its default. */
 #define GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT \
     { sizeof(gocore_etcd_config_save_options), 0, NULL }
+
+/* Options for opening a configuration in etcd. */
+typedef struct gocore_etcd_config_source_options {
+    /* Set by GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT. */
+    size_t struct_size;
+    /* 1: allow a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
+       "billing": loading "billing" returns them too, and saving it deletes them. The Go package behaves the same way.
+       0: refuse such a name. */
+    int32_t allow_nested_name;
+    /* Must be zero. */
+    int32_t reserved;
+    /* 1: each save that changes something records a version; see "Configuration documents: history". 0: none does. */
+    int32_t history;
+    /* Must be zero. */
+    int32_t reserved_2;
+    /* How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else
+       100. */
+    int64_t history_max_versions;
+    /* How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
+       version was recorded with, or else 8 MiB. */
+    int64_t history_max_bytes;
+} gocore_etcd_config_source_options;
+
+/* Every field of gocore_etcd_config_source_options at its default. */
+#define GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT \
+    { sizeof(gocore_etcd_config_source_options), 0, 0, 0, 0, 0, 0 }
 
 /* Opens the configuration `name` in etcd, below the client's prefix. `*source` is its source. Sends no request.
  *
@@ -4828,6 +4847,20 @@ gocore_etcd_status gocore_etcd_config_source_load(gocore_etcd_config_source *sou
                                                   int64_t *revision,
                                                   gocore_etcd_error **err);
 
+/* Loads the document and returns its warnings: about unknown tags, repeated keys, or a second YAML document, which is
+ * ignored. `*warnings` has one line for each, with its position, and is empty if there are none. Each line ends with a
+ * newline. Call this before gocore_etcd_config_source_save_from to check a file.
+ *
+ * `timeout_ms` and cost: as for gocore_etcd_config_source_load.
+ *
+ * Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
+ * those of gocore_etcd_config_source_load. Since 0.3.
+ */
+gocore_etcd_status gocore_etcd_config_source_warnings(gocore_etcd_config_source *source,
+                                                      int64_t timeout_ms,
+                                                      char **warnings,
+                                                      gocore_etcd_error **err);
+
 /* Replaces the whole document with `json`, in one revision: readers see either the old document or the new one.
  * `*revision` (which may be NULL) is that revision; 0 for a file.
  *
@@ -4848,8 +4881,8 @@ gocore_etcd_status gocore_etcd_config_source_save(gocore_etcd_config_source *sou
                                                   int64_t *revision,
                                                   gocore_etcd_error **err);
 
-/* Loads the document of `other`, and saves it in `source`. Unlike JSON text, this keeps how the values were written:
- * 1.10 stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+/* Loads the document of `other`, and saves it in `source`. Unlike JSON, this keeps how the values were written: 1.10
+ * stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
  *
  * The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
  *
@@ -4875,9 +4908,9 @@ void gocore_etcd_config_source_free(gocore_etcd_config_source *source);
  * The changes that a watch on a source returns. They are plain values: they belong to no source and outlive it.
  */
 
-/* The whole document after the change, as JSON text. NULL if no document is stored.
+/* The whole document after the change, as a JSON string. NULL if no document is stored.
  *
- * Ownership: text that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a string that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
  */
 const char *gocore_etcd_config_change_json(const gocore_etcd_config_change *change);
 
@@ -4898,8 +4931,8 @@ size_t gocore_etcd_config_change_len(const gocore_etcd_config_change *change);
 /* The lower-case dotted path of the changed value at `index`, such as "server.port", or NULL beyond the last. The
  * paths are sorted. `*len` (which may be NULL) is the length.
  *
- * Ownership: UTF-8 text that lives as long as `change`. It ends with NUL, and contains further NULs only if another
- * program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a UTF-8 string that lives as long as `change`. It ends with NUL, and contains further NULs only if
+ * another program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none. Since 0.2.
  */
 const char *gocore_etcd_config_change_path(const gocore_etcd_config_change *change,
                                            size_t index,
@@ -4925,13 +4958,6 @@ void gocore_etcd_config_change_free(gocore_etcd_config_change *change);
  * Watching a configuration, and loading and saving it without blocking.
  */
 
-/* Receives the changes of a document, in order: either `change`, and `problem` is NULL, or `problem`, and `change` is
- * NULL. Both are borrowed for the call; gocore_etcd_config_change_clone and gocore_etcd_error_clone keep them.
- */
-typedef void (*gocore_etcd_config_watch_callback)(void *user_data,
-                                                  const gocore_etcd_config_change *change,
-                                                  const gocore_etcd_error *problem);
-
 /* Receives the result of gocore_etcd_config_source_load_async. With GOCORE_ETCD_STATUS_OK `json` is the document,
  * `revision` its revision, and `err` is NULL. Otherwise `json` is NULL. The callback owns both and must free them with
  * gocore_etcd_string_free and gocore_etcd_error_free.
@@ -4950,6 +4976,13 @@ typedef void (*gocore_etcd_config_save_callback)(void *user_data,
                                                  int64_t revision,
                                                  gocore_etcd_error *err);
 
+/* Receives the changes of a document, in order: either `change`, and `problem` is NULL, or `problem`, and `change` is
+ * NULL. Both are borrowed for the call; gocore_etcd_config_change_clone and gocore_etcd_error_clone keep them.
+ */
+typedef void (*gocore_etcd_config_watch_callback)(void *user_data,
+                                                  const gocore_etcd_config_change *change,
+                                                  const gocore_etcd_error *problem);
+
 /* Watches the document: `callback` receives the current document first, and then the whole document after every
  * change. `*subscription` is the subscription.
  *
@@ -4965,7 +4998,7 @@ typedef void (*gocore_etcd_config_save_callback)(void *user_data,
  * Cost: at most one request for every 1,000 values at first. After that, changes cost no request, and a deletion costs
  * one.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
  * After an error the callback never runs. Since 0.2.
  */
@@ -4979,12 +5012,12 @@ gocore_etcd_status gocore_etcd_config_source_watch(gocore_etcd_config_source *so
 /* As gocore_etcd_config_source_load, without waiting: `callback` runs exactly once with the result, possibly before
  * this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_load. At the time limit the callback receives
+ * The other parameters are those of gocore_etcd_config_source_load. At the timeout the callback receives
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+ * never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
  * callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_load_async(gocore_etcd_config_source *source,
@@ -4997,13 +5030,13 @@ gocore_etcd_status gocore_etcd_config_source_load_async(gocore_etcd_config_sourc
 /* As gocore_etcd_config_source_save, without waiting: `callback` runs exactly once with the result, possibly before
  * this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback receives
+ * The other parameters are those of gocore_etcd_config_source_save. At the timeout the callback receives
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; `json` and `options` are only read during the call; the
- * callback owns its error; `user_data` is given back by `user_free` after the callback, or before this returns an
- * error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
- * system provides no thread. After an error the callback never runs. Since 0.2.
+ * callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error;
+ * the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system
+ * provides no thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_source *source,
                                                         const char *json,
@@ -5017,13 +5050,13 @@ gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_sourc
 /* As gocore_etcd_config_source_save_from, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_save. At the time limit the callback
- * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ * The other parameters are those of gocore_etcd_config_source_save. At the timeout the callback receives
+ * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+ * never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ * callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_save_from_async(gocore_etcd_config_source *source,
                                                              gocore_etcd_config_source *other,
@@ -5037,7 +5070,8 @@ gocore_etcd_status gocore_etcd_config_source_save_from_async(gocore_etcd_config_
 /* =================================================================================================================
  * Configuration documents: versions
  *
- * The list that gocore_etcd_config_source_history returns. It is a plain value: it belongs to no source and outlives it.
+ * The list that gocore_etcd_config_source_history returns. It is a plain value: it belongs to no source and outlives
+ * it.
  */
 
 /* The number of versions.
@@ -5088,33 +5122,33 @@ bool gocore_etcd_config_history_by_others(const gocore_etcd_config_history *hist
 
 /* The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
  *
- * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
- * Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+ * any. Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_user(const gocore_etcd_config_history *history,
                                             size_t index);
 
 /* The host that saved the version at `index`. "" for changes by others.
  *
- * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
- * Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+ * any. Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_host(const gocore_etcd_config_history *history,
                                             size_t index);
 
-/* What was done at `index`, for people, such as "save" or "rollback to version 3". "damaged" for an entry that
- * cannot be read.
+/* What was done at `index`, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an
+ * entry that cannot be read.
  *
- * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
- * Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+ * any. Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_action(const gocore_etcd_config_history *history,
                                               size_t index);
 
 /* The message of the save at `index`; may be "".
  *
- * Ownership: text that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads: any.
- * Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
+ * any. Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_message(const gocore_etcd_config_history *history,
                                                size_t index);
@@ -5128,10 +5162,10 @@ void gocore_etcd_config_history_free(gocore_etcd_config_history *history);
 /* =================================================================================================================
  * Configuration documents: history
  *
- * A source in etcd with the option `history` records a version with each save that changes something: the time, the user,
- * the host, and a copy of the stored bytes, in the same revision. What programs without the option have written in between
- * is recorded by the next such save, as changed by others. A user who may not write the history saves without it, and a
- * warning names the missing permission. The functions here work with any source in etcd.
+ * A source in etcd with the option `history` records a version with each save that changes something: the time, the
+ * user, the host, and a copy of the stored bytes, in the same revision. What programs without the option have written
+ * in between is recorded by the next such save, as changed by others. A user who may not write the history saves
+ * without it, and a warning names the missing permission. The functions here work with any source in etcd.
  */
 
 /* In place of a version: the document before the last change, also if that change was not recorded. */
@@ -5162,8 +5196,8 @@ gocore_etcd_status gocore_etcd_config_source_history(gocore_etcd_config_source *
  * `timeout_ms`: 0 is the client's request timeout for each request. Cost: two requests for a version.
  *
  * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
- * INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged or
- * has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+ * INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged
+ * or has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
  * PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_load_version(gocore_etcd_config_source *source,
@@ -5172,18 +5206,18 @@ gocore_etcd_status gocore_etcd_config_source_load_version(gocore_etcd_config_sou
                                                           char **json,
                                                           gocore_etcd_error **err);
 
-/* Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change. It
- * is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
+/* Saves exactly the bytes of a `version` again, in one revision. GOCORE_ETCD_PREVIOUS_VERSION undoes the last change.
+ * It is a save like any other: watchers see one change, and a source with `history` records a new version. `*revision`
  * (which may be NULL) is the revision of the save.
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request. Cost: four requests for a
  * version.
  *
  * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is
- * unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if somebody else saves during the call, or
- * the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
- * unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED; CLOSED.
- * Since 0.3.
+ * unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if another client saves during the call,
+ * or the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ * unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED;
+ * CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source *source,
                                                       int64_t version,
@@ -5192,8 +5226,8 @@ gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source 
                                                       int64_t *revision,
                                                       gocore_etcd_error **err);
 
-/* Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd itself
- * keeps deleted values until its next compaction.
+/* Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd
+ * itself keeps deleted values until its next compaction.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request.
  *
@@ -5207,13 +5241,13 @@ gocore_etcd_status gocore_etcd_config_source_forget_history(gocore_etcd_config_s
 /* As gocore_etcd_config_source_history, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_history. At the time limit the callback
- * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ * The other parameters are those of gocore_etcd_config_source_history. At the timeout the callback receives
+ * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
- * Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is freed
+ * by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never
+ * waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After
+ * an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_history_async(gocore_etcd_config_source *source,
                                                            int64_t timeout_ms,
@@ -5225,13 +5259,13 @@ gocore_etcd_status gocore_etcd_config_source_history_async(gocore_etcd_config_so
 /* As gocore_etcd_config_source_load_version, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_load_version. At the time limit the callback
- * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ * The other parameters are those of gocore_etcd_config_source_load_version. At the timeout the callback receives
+ * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
+ * never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread.
+ * After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_load_version_async(gocore_etcd_config_source *source,
                                                                 int64_t version,
@@ -5244,13 +5278,13 @@ gocore_etcd_status gocore_etcd_config_source_load_version_async(gocore_etcd_conf
 /* As gocore_etcd_config_source_rollback, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_rollback. At the time limit the callback
- * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ * The other parameters are those of gocore_etcd_config_source_rollback. At the timeout the callback receives
+ * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
- * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
+ * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_rollback_async(gocore_etcd_config_source *source,
                                                             int64_t version,
@@ -5264,13 +5298,13 @@ gocore_etcd_status gocore_etcd_config_source_rollback_async(gocore_etcd_config_s
 /* As gocore_etcd_config_source_forget_history, without waiting: `callback` runs exactly once with the result,
  * possibly before this returns.
  *
- * The other parameters are those of gocore_etcd_config_source_forget_history. At the time limit the callback
- * receives DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
+ * The other parameters are those of gocore_etcd_config_source_forget_history. At the timeout the callback receives
+ * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
- * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is
- * given back by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
+ * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_config_source *source,
                                                                   int64_t timeout_ms,
@@ -5284,10 +5318,10 @@ gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_co
  *
  * The configuration of a program. By default it is stored in a YAML file; it can also be stored in etcd, and overlays
  * can be merged on top of this base. Each setting has its value from the first of these that contains one: overrides,
- * flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON text, as for
- * sources.
+ * flags, environment variables, overlays (the last one first), the base, the defaults. Documents are JSON strings, as
+ * for sources.
  *
- * A configuration that cannot be read, or that the program's validator refuses, never replaces the one in force.
+ * A configuration that cannot be read, or that the program's validator refuses, never replaces the active one.
  *
  * If sources of a manager are in etcd, its callbacks run where those of the first such source's client run, and end
  * when that client is closed. Without any client they run on threads of the library.
@@ -5308,11 +5342,11 @@ typedef struct gocore_etcd_config_manager_settings {
     const struct gocore_etcd_config_source *const *overlays;
     /* How many there are. */
     size_t overlays_len;
-    /* The defaults, as JSON text. They apply to settings that have no other value, and are saved if nothing is stored
-       yet. Only settings with a default can be changed by environment variables. NULL: none. */
+    /* The defaults, as a JSON string. They apply to settings that have no other value, and are saved if nothing is
+       stored yet. Only settings with a default can be changed by environment variables. NULL: none. */
     const char *defaults;
-    /* Values that take precedence over all others, such as those of command-line options, as JSON text. They are never
-       written. NULL: none. */
+    /* Values that take precedence over all others, such as those of command-line options, as a JSON string. They are
+       never written. NULL: none. */
     const char *overrides;
     /* 1: use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing". An empty
        variable counts as unset. Lists and maps are written in YAML: [a, b]. Each read reads the variables again. 0:
@@ -5320,19 +5354,20 @@ typedef struct gocore_etcd_config_manager_settings {
     int32_t environment;
     /* Must be zero. */
     int32_t reserved;
-    /* Uses environment variables whose names start with this text instead of the name, for example if Kubernetes has a
-       service with the name of the configuration, for which it sets variables such as BILLING_PORT. NULL: the name. */
+    /* Uses environment variables whose names start with this string instead of the name, for example if Kubernetes has
+       a service with the name of the configuration, for which it sets variables such as BILLING_PORT. NULL: the name. */
     const char *environment_prefix;
     /* 0: the defaults are saved if nothing is stored yet. -1: they are not. */
     int32_t save_defaults;
     /* Must be zero. */
     int32_t reserved_2;
     /* 1: the defaults count as a type. A value of another kind than its default, such as "80a" for 80, is refused, and
-       writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string or
-       a number is refused, and a warning names other values of another kind. */
+       writing or updating keeps stored values that the defaults have no field for. 0: only a map in place of a string
+       or a number is refused, and a warning names other values of another kind. */
     int32_t strict;
-    /* 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted last.
-       That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the read fails. */
+    /* 1: if the first read refuses the configuration in etcd, the program starts with the one that it has accepted
+       last. That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the
+       read fails. */
     int32_t start_with_last_accepted;
 } gocore_etcd_config_manager_settings;
 
@@ -5340,8 +5375,8 @@ typedef struct gocore_etcd_config_manager_settings {
 #define GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT \
     { sizeof(gocore_etcd_config_manager_settings), NULL, NULL, NULL, NULL, 0, NULL, NULL, 0, 0, NULL, 0, 0, 0, 0 }
 
-/* Decides whether a configuration may be put in force. To refuse one, it returns false and writes the reason to `why`:
- * text that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.
+/* Decides whether a configuration may be applied. To refuse one, it returns false and writes the reason to `why`: a
+ * string that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.
  *
  * It runs on the thread that reads or writes the configuration. For the watch and for calls that do not block, it runs
  * where callbacks run. So it may run on several threads at once. If a call is in flight, it may also run after the
@@ -5352,21 +5387,21 @@ typedef bool (*gocore_etcd_config_validate_callback)(void *user_data,
                                                      char *why,
                                                      size_t why_len);
 
-/* Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends and
- * changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
+/* Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends
+ * and changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
  */
 typedef void (*gocore_etcd_config_update_callback)(void *user_data,
                                                    const char *json,
                                                    gocore_etcd_config_draft *draft);
 
-/* Creates a manager with these `settings`. At first the defaults are in force. Reads and sends nothing yet.
+/* Creates a manager with these `settings`. At first the defaults are active. Reads and sends nothing yet.
  *
  * `validate` may be NULL: then every configuration that can be read is accepted.
  *
  * Ownership: the caller frees `*manager` and `*err`; `settings` are only read during the call, and their sources may
- * be freed after it; `user_data` is given back by `user_free` after the last call of `validate`, once the manager is
- * freed, or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if
- * the system provides no thread. Since 0.2.
+ * be freed after it; `user_data` is freed by `user_free` after the last call of `validate`, once the manager is freed,
+ * or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
+ * system provides no thread. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manager_settings *settings,
                                                   gocore_etcd_config_validate_callback validate,
@@ -5375,7 +5410,7 @@ gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manag
                                                   gocore_etcd_config_manager **manager,
                                                   gocore_etcd_error **err);
 
-/* Reads the configuration from all sources and puts it in force. gocore_etcd_config_manager_get returns it.
+/* Reads the configuration from all sources and applies it. gocore_etcd_config_manager_get returns it.
  *
  * If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
  * defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
@@ -5385,43 +5420,44 @@ gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manag
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
  * INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
  * place, or if the validator refuses the configuration; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached;
- * PERMISSION_DENIED; CLOSED. After an error the configuration in force stays. Since 0.2.
+ * PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_read(gocore_etcd_config_manager *manager,
                                                    int64_t timeout_ms,
                                                    gocore_etcd_error **err);
 
-/* Validates a configuration, stores it in the base and puts it in force.
+/* Validates a configuration, stores it in the base and applies it.
  *
  * `json` is the whole configuration: the result of gocore_etcd_config_manager_get with changes. Only the values that
- * differ from the configuration in force are stored, in the newest document of the base, so what others have changed
- * since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and overlays
- * still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
+ * differ from the active configuration are stored, in the newest document of the base, so what others have changed
+ * since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and
+ * overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
  *
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
- * if it differs, for the configuration that results from all sources. Errors: CONFLICT if somebody else has changed the
- * same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator
- * refuses the configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
+ * if it differs, for the configuration that results from all sources. Errors: CONFLICT if another client has changed
+ * the same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator refuses the
+ * configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
  * RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached:
  * gocore_etcd_error_maybe_applied says whether it may be stored nevertheless; PERMISSION_DENIED; CLOSED. After an
- * error the configuration in force stays. Since 0.2.
+ * error the active configuration stays. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_write(gocore_etcd_config_manager *manager,
                                                     const char *json,
                                                     int64_t timeout_ms,
                                                     gocore_etcd_error **err);
 
-/* Sets the new configuration, as JSON text. The last call counts. The update returns the error if it is no JSON object.
+/* Sets the new configuration, as a JSON string. The last call counts. The update returns the error if it is not a JSON
+ * object.
  *
- * Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is ignored.
- * Since 0.2.
+ * Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is
+ * ignored. Since 0.2.
  */
 void gocore_etcd_config_draft_set(gocore_etcd_config_draft *draft,
                                   const char *json);
 
 /* Changes the newest configuration: reads it, lets `change` change it, and stores the result as
- * gocore_etcd_config_manager_write does. If somebody else has changed one of the same values meanwhile, it starts again,
- * so `change` may run several times.
+ * gocore_etcd_config_manager_write does. If another client has changed one of the same values meanwhile, it starts
+ * again, so `change` may run several times.
  *
  * `timeout_ms`: as for gocore_etcd_config_manager_read.
  *
@@ -5434,7 +5470,7 @@ gocore_etcd_status gocore_etcd_config_manager_update(gocore_etcd_config_manager 
                                                      int64_t timeout_ms,
                                                      gocore_etcd_error **err);
 
-/* For how many milliseconds there may have been a newer configuration than the one in force: 0 while all sources are
+/* For how many milliseconds there may have been a newer configuration than the active one: 0 while all sources are
  * watched and can be read, -1 before the base was read.
  *
  * Ownership: borrows `manager`. Threads: any; never waits. Errors: none; 0 if `manager` is NULL, -1 in a forked child.
@@ -5442,7 +5478,7 @@ gocore_etcd_status gocore_etcd_config_manager_update(gocore_etcd_config_manager 
  */
 int64_t gocore_etcd_config_manager_age(const gocore_etcd_config_manager *manager);
 
-/* The configuration in force, as JSON text. Before the first read, the defaults.
+/* The active configuration, as a JSON string. Before the first read, the defaults.
  *
  * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `manager` is NULL. Threads: any; never
  * waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -5452,14 +5488,14 @@ char *gocore_etcd_config_manager_get(const gocore_etcd_config_manager *manager);
 /* Reads the configuration as gocore_etcd_config_manager_read does, and then watches all its sources until
  * gocore_etcd_config_manager_stop_watch. No change between the two is missed. A second call starts the watch again.
  *
- * When the base is deleted, its last values stay in force. When an overlay is deleted, its values no longer apply.
- * `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits until
- * the base can be reached.
+ * When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
+ * `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits
+ * until the base can be reached.
  *
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, which from then
  * on also runs where callbacks run. Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be
- * watched. If the base cannot be reached, which is a retryable error, its sources are watched all the same, and the
- * stored configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
+ * watched. If the base cannot be reached, which is a retryable error, its sources are watched anyway, and the stored
+ * configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_start_watch(gocore_etcd_config_manager *manager,
                                                           int64_t timeout_ms,
@@ -5477,9 +5513,9 @@ gocore_etcd_status gocore_etcd_config_manager_stop_watch(gocore_etcd_config_mana
                                                          int64_t timeout_ms,
                                                          gocore_etcd_error **err);
 
-/* Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
+/* Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a watched
  * source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
- * in force. NULL otherwise.
+ * active. NULL otherwise.
  *
  * Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
  * waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -5505,7 +5541,7 @@ void gocore_etcd_config_manager_free(gocore_etcd_config_manager *manager);
  * Callbacks for changes and errors, and reading and writing without blocking.
  */
 
-/* Receives the previous and the new configuration in force, as JSON text. Both are borrowed for the call. */
+/* Receives the previous and the new configuration, as a JSON string. Both are borrowed for the call. */
 typedef void (*gocore_etcd_config_manager_change_callback)(void *user_data,
                                                            const char *old_json,
                                                            const char *new_json);
@@ -5516,14 +5552,14 @@ typedef void (*gocore_etcd_config_manager_change_callback)(void *user_data,
 typedef void (*gocore_etcd_config_manager_error_callback)(void *user_data,
                                                           const gocore_etcd_error *problem);
 
-/* Runs `callback` whenever the configuration in force changes, no matter which call or watch has changed it.
+/* Runs `callback` whenever the active configuration changes, no matter which call or watch has changed it.
  * `*subscription` is the subscription.
  *
  * A slow callback receives several changes as one. The subscription ends with gocore_etcd_config_manager_reset and
  * when the manager is freed; `user_free` runs then.
  *
- * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
- * by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+ * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
  * thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manager *manager,
@@ -5533,10 +5569,10 @@ gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manag
                                                         gocore_etcd_subscription **subscription,
                                                         gocore_etcd_error **err);
 
-/* Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`. The
- * configuration stays in force. The callbacks of gocore_etcd_config_manager_on_error receive an error with the status
- * INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is in force. Returns false
- * outside of such a callback.
+/* Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`.
+ * The configuration stays active. The callbacks of gocore_etcd_config_manager_on_error receive an error with the
+ * status INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is active. Returns
+ * false outside of such a callback.
  *
  * Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
  * Since 0.3.
@@ -5544,15 +5580,15 @@ gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manag
 bool gocore_etcd_config_manager_fail_current_change(const char *why);
 
 /* Runs `callback` with each error that occurs while the configuration is watched: a source cannot be read, or the
- * validator refused a configuration. The configuration in force stays, and the watch continues. `*subscription` is the
+ * validator refused a configuration. The active configuration stays, and the watch continues. `*subscription` is the
  * subscription.
  *
  * Errors that gocore_etcd_config_manager_read and gocore_etcd_config_manager_write return are not reported here. For a
  * slow callback at most 64 errors are kept, and the oldest are dropped; the log has all of them. The subscription ends
  * as for gocore_etcd_config_manager_on_change.
  *
- * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back
- * by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
+ * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
  * thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_on_error(gocore_etcd_config_manager *manager,
@@ -5567,7 +5603,7 @@ gocore_etcd_status gocore_etcd_config_manager_on_error(gocore_etcd_config_manage
  *
  * The other parameters are those of gocore_etcd_config_manager_read. The validator runs where callbacks run.
  *
- * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+ * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
  * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
  * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
  * runs. Since 0.2.
@@ -5585,9 +5621,9 @@ gocore_etcd_status gocore_etcd_config_manager_read_async(gocore_etcd_config_mana
  * The other parameters are those of gocore_etcd_config_manager_write. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once; `json` is only read during the call; the callback owns its
- * error; `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller
- * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.2.
+ * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+ * After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_write_async(gocore_etcd_config_manager *manager,
                                                           const char *json,
@@ -5601,10 +5637,10 @@ gocore_etcd_status gocore_etcd_config_manager_write_async(gocore_etcd_config_man
  * this returns.
  *
  * The other parameters are those of gocore_etcd_config_manager_update. `change` and the validator run where callbacks
- * run; `change` receives the same `user_data` as `callback`. If the time limit ends the call while `change` runs,
+ * run; `change` receives the same `user_data` as `callback`. If the timeout ends the call while `change` runs,
  * `callback` may run at the same time.
  *
- * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is given back by
+ * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
  * `user_free` when neither `change` nor `callback` will run again, or before this returns an error; the caller frees
  * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
  * After an error neither of them ever runs. Since 0.2.
@@ -5623,9 +5659,9 @@ gocore_etcd_status gocore_etcd_config_manager_update_async(gocore_etcd_config_ma
  * The other parameters are those of gocore_etcd_config_manager_start_watch. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once, but then nothing is watched; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_config_manager *manager,
                                                                 int64_t timeout_ms,
@@ -5647,15 +5683,15 @@ typedef struct gocore_etcd_config_flag {
     const char *path;
     /* Its description. NULL: none. */
     const char *description;
-    /* 1: hide the default of the value, or of all values below it. That also happens without this if the path contains a
-       word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query. */
+    /* 1: hide the default of the value, or of all values below it. That also happens without this if the path contains
+       a word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query. */
     int32_t secret;
     /* Must be zero. */
     int32_t reserved;
 } gocore_etcd_config_flag;
 
-/* Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were given
- * take precedence over environment variables, overlays, the base and the defaults. They are never written.
+/* Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were
+ * given take precedence over environment variables, overlays, the base and the defaults. They are never written.
  *
  * `*argc` and `argv` are changed: the name of the program and all other arguments remain, in their order, followed by
  * NULL. Among them are --help and unknown flags. Nothing after "--" is a flag. After an error nothing has changed.
@@ -5678,18 +5714,18 @@ gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_mana
 /* =================================================================================================================
  * Configuration manager: typed values
  *
- * A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so the
- * values of one snapshot belong together.
+ * A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so
+ * the values of one snapshot belong together.
  *
  * A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host". Names match
- * without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an integer
- * as a string. Errors name the path, never the value, which may be a secret.
+ * without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an
+ * integer as a string. Errors name the path, never the value, which may be a secret.
  */
 
-/* A snapshot of the configuration in force. Before the first read, of the defaults.
+/* A snapshot of the active configuration. Before the first read, of the defaults.
  *
- * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads: any;
- * never waits. Errors: none; NULL in a forked child. Since 0.3.
+ * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads:
+ * any; never waits. Errors: none; NULL in a forked child. Since 0.3.
  */
 gocore_etcd_config_snapshot *gocore_etcd_config_manager_snapshot(const gocore_etcd_config_manager *manager);
 
@@ -5705,8 +5741,8 @@ gocore_etcd_status gocore_etcd_config_snapshot_parse(const char *json,
 
 /* Reads the integer at `path`. `*value` (which may be NULL) is the integer.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; NOT_FOUND
- * if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * NOT_FOUND if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_int(const gocore_etcd_config_snapshot *snapshot,
                                                        const char *path,
@@ -5743,8 +5779,8 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_bool(const gocore_etcd_config
                                                         bool *value,
                                                         gocore_etcd_error **err);
 
-/* Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is the
- * duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
+/* Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is
+ * the duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
  *
  * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
  * gocore_etcd_config_snapshot_get_int. Since 0.3.
@@ -5766,8 +5802,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_len(const gocore_etcd_config_
 
 /* Reads the string at `path`. `*value` is a copy of it.
  *
- * Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any; never
- * waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any;
+ * never waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since
+ * 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_string(const gocore_etcd_config_snapshot *snapshot,
                                                           const char *path,
@@ -5783,12 +5820,13 @@ void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
 /* =================================================================================================================
  * Configuration documents: sources of your own
  *
- * A source whose document the program itself loads, for example from a secret store or over HTTP. It can be the base or
- * an overlay of a manager, and works with all functions for sources. It has no revisions.
+ * A source whose document the program itself loads, for example from a secret store or over HTTP. It can be the base
+ * or an overlay of a manager, and works with all functions for sources. It has no revisions.
  *
  * Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
- * the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return UNAVAILABLE
- * if the store cannot be reached: a manager then goes on without the overlay, or with its last known values.
+ * the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
+ * UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
+ * values.
  */
 
 /* Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
@@ -5827,7 +5865,7 @@ typedef struct gocore_etcd_config_custom_source {
 
 /* Opens a source of your own. `*source` is the source. Calls no callback yet.
  *
- * Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is given back by
+ * Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is freed by
  * `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
  */
@@ -5857,7 +5895,7 @@ void gocore_etcd_config_source_notify(const gocore_etcd_config_source *source);
  * for a shorter key ("jobs") while leading a longer one ("jobs/1"): a Go program may wait on "jobs" for every key
  * below it.
  *
- * A candidate campaigns with an identity, which is any text by which others find it. There are three ways to lead:
+ * A candidate campaigns with an identity, which is any string by which others find it. There are three ways to lead:
  * gocore_etcd_election_campaign waits until it leads, gocore_etcd_election_candidacy campaigns in the background, and
  * gocore_etcd_election_run also starts and stops the leader's work.
  *
@@ -5872,7 +5910,7 @@ typedef struct gocore_etcd_election_options {
     /* How long after this process dies or loses its network the next candidate can lead. 0 is the default of 15 s;
        anything else is rounded up to whole seconds, and what the server grants counts. */
     int64_t ttl_ms;
-    /* 1: try only once. If somebody else leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
+    /* 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
        for the leadership. Candidacies and runs ignore this field. */
     int32_t once;
     /* Must be zero. */
@@ -5887,9 +5925,9 @@ typedef struct gocore_etcd_election_options {
  * leadership, or NULL on failure.
  *
  * `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
- * elections. `identity` is what observers see of this candidate once it leads: any text that is not blank, at most 1
+ * elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
  * MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
- * request still has the client's request timeout. `cancel` may be NULL. After a time limit or cancellation, the call
+ * request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
  * leaves the queue in the background.
  *
  * Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
@@ -5905,11 +5943,11 @@ gocore_etcd_status gocore_etcd_election_campaign(gocore_etcd_client *client,
                                                  gocore_etcd_leadership **leadership,
                                                  gocore_etcd_error **err);
 
-/* Takes the leadership of `key` if nobody leads or campaigns for it. Never delays a candidate.
+/* Takes the leadership of `key` if it has no leader and no candidate. Never delays a candidate.
  *
- * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if somebody does. This is not an error: `*err` and `*leadership` stay NULL.
- * `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request
- * timeout for each request.
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client does. This is not an error: `*err` and `*leadership` stay
+ * NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's
+ * request timeout for each request.
  *
  * Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
  * other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
@@ -5922,7 +5960,7 @@ gocore_etcd_status gocore_etcd_election_try_campaign(gocore_etcd_client *client,
                                                      gocore_etcd_leadership **leadership,
                                                      gocore_etcd_error **err);
 
-/* Returns the current leader of `key`. `*leader` is the leader, or NULL if nobody leads, which is
+/* Returns the current leader of `key`. `*leader` is the leader, or NULL if there is no leader, which is
  * GOCORE_ETCD_STATUS_OK too. The caller need not be a candidate.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
@@ -5947,8 +5985,8 @@ gocore_etcd_status gocore_etcd_election_leader(gocore_etcd_client *client,
 /* What the leader proclaimed last; before that, the identity it campaigned with. `*len` (which may be NULL) is its
  * length.
  *
- * Ownership: UTF-8 text that lives as long as `leader`. It ends with NUL, and contains further NULs only if another
- * program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a UTF-8 string that lives as long as `leader`. It ends with NUL, and contains further NULs only if
+ * another program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
  */
 const char *gocore_etcd_leader_identity(const gocore_etcd_leader *leader,
                                         size_t *len);
@@ -5989,8 +6027,8 @@ void gocore_etcd_leader_free(gocore_etcd_leader *leader);
  * elections take the key below the prefix, so they would treat this one as another election.
  * gocore_etcd_leadership_leader and gocore_etcd_leadership_observe need no key.
  *
- * Ownership: text that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none.
+ * Since 0.1.
  */
 const char *gocore_etcd_leadership_key(const gocore_etcd_leadership *leadership);
 
@@ -6018,16 +6056,16 @@ int64_t gocore_etcd_leadership_token(const gocore_etcd_leadership *leadership);
  */
 bool gocore_etcd_leadership_is_leader(const gocore_etcd_leadership *leadership);
 
-/* For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer held.
- * Less than half of the TTL means that renewals are overdue.
+/* For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer
+ * held. Less than half of the TTL means that renewals are overdue.
  *
- * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
+ * child. Since 0.3.
  */
 int64_t gocore_etcd_leadership_remaining(const gocore_etcd_leadership *leadership);
 
 /* Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
- * gocore_etcd_leadership_resign has given it back.
+ * gocore_etcd_leadership_resign has released it.
  *
  * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
  * child. Since 0.2.
@@ -6064,14 +6102,14 @@ gocore_etcd_status gocore_etcd_leadership_proclaim(gocore_etcd_leadership *leade
                                                    int64_t timeout_ms,
                                                    gocore_etcd_error **err);
 
-/* Gives the leadership back, and the next candidate leads at once. The leadership counts as not held as soon as the
- * call begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
+/* Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the call
+ * begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
  * Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
  * INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
- * leadership is then given back in the background, and another call waits for that; CLOSED. Since 0.1.
+ * leadership is then released in the background, and another call waits for that; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_resign(gocore_etcd_leadership *leadership,
                                                  int64_t timeout_ms,
@@ -6079,7 +6117,7 @@ gocore_etcd_status gocore_etcd_leadership_resign(gocore_etcd_leadership *leaders
 
 /* Returns the current leader of this leadership's election, which may be this or another candidate. It also works
  * after the leadership has ended. As gocore_etcd_election_leader, but without the key below the prefix. `*leader` is
- * the leader, or NULL if nobody leads, which is GOCORE_ETCD_STATUS_OK too.
+ * the leader, or NULL if there is no leader, which is GOCORE_ETCD_STATUS_OK too.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
  *
@@ -6110,7 +6148,7 @@ gocore_etcd_status gocore_etcd_leadership_put(gocore_etcd_leadership *leadership
                                               int64_t *revision,
                                               gocore_etcd_error **err);
 
-/* Frees a leadership. If it is held, it is given back in the background; gocore_etcd_client_close waits for that. NULL
+/* Frees a leadership. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL
  * is allowed.
  *
  * Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
@@ -6132,10 +6170,10 @@ typedef void (*gocore_etcd_leadership_callback)(void *user_data,
                                                 gocore_etcd_leadership *leadership,
                                                 gocore_etcd_error *err);
 
-/* Receives the leaders of an election, in the order in which they led. `leader` is NULL if nobody leads. If the leader
- * cannot be read, `leader` is NULL too, and `problem` says why: its identity is not UTF-8 (MALFORMED), or etcd denies
- * access (PERMISSION_DENIED, UNAUTHENTICATED). The observation continues after a problem. Both are borrowed for the
- * call; gocore_etcd_leader_clone keeps a leader.
+/* Receives the leaders of an election, in the order in which they led. `leader` is NULL if there is no leader. If the
+ * leader cannot be read, `leader` is NULL too, and `problem` says why: its identity is not UTF-8 (MALFORMED), or etcd
+ * denies access (PERMISSION_DENIED, UNAUTHENTICATED). The observation continues after a problem. Both are borrowed for
+ * the call; gocore_etcd_leader_clone keeps a leader.
  */
 typedef void (*gocore_etcd_leader_callback)(void *user_data,
                                             const gocore_etcd_leader *leader,
@@ -6145,13 +6183,13 @@ typedef void (*gocore_etcd_leader_callback)(void *user_data,
  * this returns.
  *
  * The other parameters are those of gocore_etcd_election_campaign. The callback receives CANCELLED after cancellation,
- * DEADLINE_EXCEEDED at the time limit, and CLOSED if the client is closed meanwhile, unless the leadership was won
- * first. The client's handle may be freed while the call is in flight.
+ * DEADLINE_EXCEEDED at the timeout, and CLOSED if the client is closed meanwhile, unless the leadership was won first.
+ * The client's handle may be freed while the call is in flight.
  *
- * Ownership: the callback owns its leadership and error; `user_data` is given back by `user_free` after the callback,
- * or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
- * callback never runs. Since 0.1.
+ * Ownership: the callback owns its leadership and error; `user_data` is freed by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
+ * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ * never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_campaign_async(gocore_etcd_client *client,
                                                        const char *key,
@@ -6170,8 +6208,8 @@ gocore_etcd_status gocore_etcd_election_campaign_async(gocore_etcd_client *clien
  * The other parameters are those of gocore_etcd_leadership_resign.
  *
  * Ownership: borrows `leadership`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leadership_resign_async(gocore_etcd_leadership *leadership,
                                                        int64_t timeout_ms,
@@ -6181,10 +6219,10 @@ gocore_etcd_status gocore_etcd_leadership_resign_async(gocore_etcd_leadership *l
                                                        gocore_etcd_error **err);
 
 /* Runs `callback` once when the leadership is lost, or at once if it has already been lost. It does not run when the
- * leadership is given back (by gocore_etcd_leadership_resign, by freeing it, by closing the client); the subscription
+ * leadership is released (by gocore_etcd_leadership_resign, by freeing it, by closing the client); the subscription
  * ends then. `*subscription` is the subscription.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. The subscription does not keep the leadership held. Errors: INVALID_ARGUMENT;
  * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
  */
@@ -6195,12 +6233,12 @@ gocore_etcd_status gocore_etcd_leadership_on_lost(gocore_etcd_leadership *leader
                                                   gocore_etcd_subscription **subscription,
                                                   gocore_etcd_error **err);
 
-/* Observes who leads `key`: `callback` receives the current leader, or that nobody leads, and then every change. A
+/* Observes who leads `key`: `callback` receives the current leader, or that there is none, and then every change. A
  * proclamation is a change with the same token. `*subscription` is the subscription. The caller need not be a
  * candidate, and the election need not have had one.
  *
  * Leaders that no longer lead may be skipped if the callback was slow or etcd was unavailable, but an earlier leader
- * never follows a later one. After the cluster was restored from a backup this starts anew, and a leader with a lower
+ * never follows a later one. After the cluster was restored from a backup this starts over, and a leader with a lower
  * token may follow. While etcd is unavailable, the observation waits, and gocore_etcd_subscription_is_current is
  * false. It continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
  * gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when it has ended.
@@ -6208,7 +6246,7 @@ gocore_etcd_status gocore_etcd_leadership_on_lost(gocore_etcd_leadership *leader
  * Cost: one read for every 1,000 candidates, and one message whenever a candidate joins, proclaims or leaves. The
  * first watch or observation of a client opens a stream, which the others share.
  *
- * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is given back by `user_free`.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
  * After an error the callback never runs. Since 0.1.
  */
@@ -6226,8 +6264,8 @@ gocore_etcd_status gocore_etcd_election_observe(gocore_etcd_client *client,
  * Cost: that of gocore_etcd_election_observe.
  *
  * Ownership: borrows `leadership`, which may be freed; the caller frees `*subscription` (which ends it) and `*err`;
- * `user_data` is given back by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+ * `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED
+ * if the system provides no thread. After an error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_observe(gocore_etcd_leadership *leadership,
                                                   gocore_etcd_leader_callback callback,
@@ -6250,7 +6288,7 @@ gocore_etcd_status gocore_etcd_leadership_observe(gocore_etcd_leadership *leader
 #define GOCORE_ETCD_CANDIDACY_LEADING 2
 
 /* It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
- * somebody deleted its key. It enters the queue again, at the end, as soon as it can.
+ * another client deleted its key. It enters the queue again, at the end, as soon as it can.
  */
 #define GOCORE_ETCD_CANDIDACY_LOST 3
 
@@ -6261,9 +6299,9 @@ gocore_etcd_status gocore_etcd_leadership_observe(gocore_etcd_leadership *leader
  * GOCORE_ETCD_CANDIDACY_…. While it waits, `place` is the number of candidates ahead, see gocore_etcd_candidacy_place.
  * While it leads, `token` is the fencing token.
  *
- * `problem` is not NULL if campaigning fails for a reason that does not pass by itself (PERMISSION_DENIED,
- * UNAUTHENTICATED, RESOURCE_EXHAUSTED …). Each failure is reported once, with the previous `state`, and campaigning
- * continues. `problem` is borrowed for the call.
+ * `problem` is not NULL if campaigning fails for a reason that is not transient (PERMISSION_DENIED, UNAUTHENTICATED,
+ * RESOURCE_EXHAUSTED …). Each failure is reported once, with the previous `state`, and campaigning continues.
+ * `problem` is borrowed for the call.
  */
 typedef void (*gocore_etcd_candidacy_callback)(void *user_data,
                                                int32_t state,
@@ -6282,9 +6320,9 @@ typedef void (*gocore_etcd_candidacy_callback)(void *user_data,
  * Cost: that of gocore_etcd_election_campaign, plus one read to count the candidates ahead when there are any. It
  * sends nothing while it waits.
  *
- * Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is given back by `user_free`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.1.
+ * Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is freed by `user_free`. Threads:
+ * any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an
+ * error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_candidacy(gocore_etcd_client *client,
                                                   const char *key,
@@ -6299,8 +6337,8 @@ gocore_etcd_status gocore_etcd_election_candidacy(gocore_etcd_client *client,
 /* The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
  * elections take the key below the prefix.
  *
- * Ownership: text that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
+ * Since 0.1.
  */
 const char *gocore_etcd_candidacy_key(const gocore_etcd_candidacy *candidacy);
 
@@ -6343,13 +6381,13 @@ bool gocore_etcd_candidacy_is_leader(const gocore_etcd_candidacy *candidacy);
  */
 gocore_etcd_leadership *gocore_etcd_candidacy_leadership(const gocore_etcd_candidacy *candidacy);
 
-/* Ends the candidacy: gives the leadership back, or leaves the queue in the background. It no longer leads as soon as
+/* Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
  * the call begins. Idempotent. The handle must still be freed.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
  * Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
- * INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then given back in the
+ * INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in the
  * background, and another call waits for that; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_candidacy_resign(gocore_etcd_candidacy *candidacy,
@@ -6362,8 +6400,8 @@ gocore_etcd_status gocore_etcd_candidacy_resign(gocore_etcd_candidacy *candidacy
  * The other parameters are those of gocore_etcd_candidacy_resign.
  *
  * Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is given back by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_candidacy_resign_async(gocore_etcd_candidacy *candidacy,
                                                       int64_t timeout_ms,
@@ -6388,10 +6426,10 @@ gocore_etcd_status gocore_etcd_candidacy_cancel_wait(gocore_etcd_candidacy *cand
 
 /* Frees a candidacy, which ends it and its callbacks in the background: no callback begins after this has returned. A
  * leadership from gocore_etcd_candidacy_leadership lives until its handle is freed too. gocore_etcd_client_close waits
- * until everything has been given back. NULL is allowed.
+ * until everything has been released. NULL is allowed.
  *
- * Ownership: takes `candidacy`; `user_data` is given back once no callback runs. Threads: any, also inside its own
- * callback; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: takes `candidacy`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
+ * never waits. Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_candidacy_free(gocore_etcd_candidacy *candidacy);
 
@@ -6436,7 +6474,7 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  *
  * The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
  * gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
- * is kept until the work has returned. Only closing the client gives it back at once. `user_free` runs when everything
+ * is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
  * has ended.
  *
  * `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
@@ -6445,10 +6483,9 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  *
  * Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
  *
- * Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is given back by
- * `user_free` after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs.
- * Since 0.1.
+ * Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is freed by `user_free`
+ * after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors: INVALID_ARGUMENT;
+ * CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_run(gocore_etcd_client *client,
                                             const char *key,

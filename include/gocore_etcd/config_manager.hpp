@@ -148,7 +148,7 @@ inline bool validated(const Validate &validate, const char *json, char *why, siz
     } catch (const std::exception &error) {
         refuse(error.what());
     } catch (...) {
-        refuse("the validator threw something that is no std::exception");
+        refuse("the validator threw something that is not a std::exception");
     }
 #else
     run();

@@ -69,7 +69,7 @@ template <typename Call> void guarded(Call &&call, [[maybe_unused]] ErrorSink si
     } catch (const std::exception &error) {
         tell_thrown(error.what(), sink);
     } catch (...) {
-        tell_thrown("something that is no std::exception", sink);
+        tell_thrown("something that is not a std::exception", sink);
     }
 #else
     call();

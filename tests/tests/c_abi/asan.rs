@@ -10,8 +10,8 @@ use gocore_etcd_tests::cargo::as_from_a_shell;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
+use crate::fixtures::{compile_with, root, run, succeeded};
 use crate::programs::handling_memory;
-use crate::story::{compile_with, root, run, succeeded};
 use crate::walk;
 
 const HOST: &str = "x86_64-unknown-linux-gnu";

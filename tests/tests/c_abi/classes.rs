@@ -2,13 +2,12 @@
 
 use std::collections::HashSet;
 use std::fs;
-use std::path::PathBuf;
 
 use gocore_etcd_tests::c::has;
 use gocore_etcd_tests::skip::is_omitted;
 
+use crate::fixtures::{compiler, has_cplusplus, root, unless_passed};
 use crate::header::{compiles, declarations, header};
-use crate::story::{compiler, has_cplusplus, root, unless_passed};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
 fn parts() -> Vec<String> {
@@ -114,7 +113,11 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
             let printed = String::from_utf8_lossy(&output.stderr);
             let warned = printed.lines().filter(|line| line.contains(" warning: ") || line.contains(" error: "));
             let warned = warned.filter_map(|line| line.split_once("discards.cpp:")?.1.split(':').next()?.parse().ok());
-            assert_eq!(warned.collect::<Vec<usize>>(), discarding.clone().collect::<Vec<_>>(), "{command:?}\n{printed}");
+            assert_eq!(
+                warned.collect::<Vec<usize>>(),
+                discarding.clone().collect::<Vec<_>>(),
+                "{command:?}\n{printed}"
+            );
         }
     });
 }
@@ -187,17 +190,11 @@ fn an_older_standard_than_cplusplus_17_gets_one_error() {
 }
 
 #[test]
-fn the_one_header_includes_every_part_and_a_part_bears_the_name_of_its_section() {
+fn the_one_header_includes_every_part() {
     let whole = read("gocore_etcd.hpp");
     let included: Vec<_> =
         whole.lines().filter_map(|line| line.strip_prefix("#include \"")?.strip_suffix('"')).collect();
     assert_eq!(included, parts());
-    for part in parts() {
-        let name = part.trim_start_matches("gocore_etcd/").trim_end_matches(".hpp");
-        let section: PathBuf = root().join("ffi/src").join(format!("{name}.rs"));
-        // put.hpp contains the options that kv and lock share. A separate file avoids a circular include.
-        assert!(section.is_file() || name == "put", "{part}: there is no ffi/src/{name}.rs");
-    }
 }
 
 /// The functions of a header: the name, the declaration, and whether the function needs exceptions.
@@ -261,7 +258,7 @@ const WITHOUT: &[&str] = &[
 ];
 
 #[test]
-fn every_function_of_c_has_its_form_in_cplusplus_or_is_named_as_owed() {
+fn every_function_of_c_has_its_form_in_cplusplus_or_is_listed_as_an_exception() {
     let header = header();
     let classes: String = parts().iter().map(|part| read(part)).collect();
     // Compare whole words, because `gocore_etcd_lock_put` is no use of `gocore_etcd_lock`.

@@ -4,9 +4,9 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_tests::{Agent, Proxy, Server, not_to_be_had};
+use gocore_etcd_tests::{Agent, Proxy, Server, skip_unsupported};
 
-use crate::story::{compile, compile_with, has_cplusplus, root, run};
+use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
 
 const SOON: Duration = Duration::from_secs(60);
 
@@ -37,9 +37,11 @@ const EXPECTED_OUTPUT: [(&str, &[&str]); 3] = [
 ];
 
 #[tokio::test]
-async fn the_examples_of_locks_and_elections_tell_their_story() {
+async fn the_examples_of_locks_and_elections_print_each_step() {
     let server = Server::plain().await;
-    for (example, expected) in EXPECTED_OUTPUT.into_iter().flat_map(|(name, expected)| examples(name).map(move |file| (file, expected))) {
+    for (example, expected) in
+        EXPECTED_OUTPUT.into_iter().flat_map(|(name, expected)| examples(name).map(move |file| (file, expected)))
+    {
         let output = run(compile(&root().join(&example).to_string_lossy()), vec![server.endpoint()]).await;
         let printed = String::from_utf8_lossy(&output.stdout);
         for expected in expected {
@@ -98,7 +100,7 @@ async fn the_examples_of_discovery_find_an_instance_and_follow_it_to_its_end() {
 }
 
 #[tokio::test]
-async fn the_examples_of_watches_show_each_flag_and_say_when_etcd_is_unavailable() {
+async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavailable() {
     let server = Server::plain().await;
     let (client, proxy) = (server.client().await, Proxy::start(server.address()));
     for example in examples("watch") {
@@ -195,7 +197,7 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
 async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_another_comes() {
     let flags = Command::new("pkg-config").args(["--cflags", "--libs", "grpc++"]).output();
     let Some(flags) = flags.ok().filter(|output| output.status.success() && has_cplusplus()) else {
-        return not_to_be_had("the examples for gRPC in C++", "there is no grpc++");
+        return skip_unsupported("the examples for gRPC in C++", "there is no grpc++");
     };
     let flags = String::from_utf8_lossy(&flags.stdout).into_owned();
     // The libraries stand before the program that needs them.

@@ -13,7 +13,7 @@ use gocore_etcd_tests::c::made_by;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
-use crate::story::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
+use crate::fixtures::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
 
 /// What is installed beside the libraries, and how.
 const PARTS: [&str; 7] =
@@ -63,8 +63,8 @@ impl Installed {
         };
         assert!(output.status.success(), "{tool:?}: {}", String::from_utf8_lossy(&output.stderr));
         // pkg-config prints a backslash before a space in a path.
-        let said = String::from_utf8(output.stdout).expect("text").trim().replace("\\ ", "\u{1}");
-        let flags = said.split(' ').filter(|flag| !flag.is_empty()).map(|flag| flag.replace('\u{1}', " "));
+        let printed = String::from_utf8(output.stdout).expect("text").trim().replace("\\ ", "\u{1}");
+        let flags = printed.split(' ').filter(|flag| !flag.is_empty()).map(|flag| flag.replace('\u{1}', " "));
         let archive = |flag| if flag == "-lgocore_etcd" { "-l:libgocore_etcd.a".to_owned() } else { flag };
         Some(flags.map(archive).collect())
     }
@@ -193,7 +193,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
 }
 
 #[tokio::test]
-async fn memcheck_has_nothing_to_say_of_the_library_with_its_suppressions() {
+async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
     if is_omitted("memcheck with the installed suppressions") {
         return;
     }

@@ -10,7 +10,9 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
 
-use crate::story::{compile, compile_with, compiler, has_cplusplus, program, root, run, run_under_memcheck, succeeded};
+use crate::fixtures::{
+    compile, compile_with, compiler, has_cplusplus, program, root, run, run_under_memcheck, succeeded,
+};
 
 /// Runs these programs one after the other against one etcd, in which each has keys of its own.
 async fn hold(programs: &[&str]) {
@@ -57,12 +59,12 @@ async fn c_programs_load_save_follow_and_manage_their_configuration() {
 }
 
 #[tokio::test]
-async fn callbacks_keep_every_rule_and_give_user_data_back_exactly_once() {
+async fn callbacks_keep_every_rule_and_free_user_data_exactly_once() {
     hold(&["callbacks.c", "dispatch.c"]).await;
 }
 
 #[tokio::test]
-async fn every_callback_of_a_user_who_may_not_read_is_told_so() {
+async fn every_callback_of_a_user_who_may_not_read_receives_the_error() {
     let server = Server::restricted().await;
     let auth = server.auth().expect("it has users");
     run(compile("denied.c"), vec![server.endpoint(), auth.user.clone(), auth.password.clone()]).await;
@@ -79,12 +81,12 @@ async fn closing_the_last_client_ends_the_threads_of_the_library() {
 }
 
 #[tokio::test]
-async fn a_forked_child_is_told_so_and_begins_anew_and_the_parent_goes_on() {
+async fn a_forked_child_gets_errors_and_can_connect_again_and_the_parent_continues() {
     holds("fork.c").await;
 }
 
 #[tokio::test]
-async fn pem_text_in_the_place_of_a_path_is_the_document() {
+async fn pem_text_is_accepted_in_place_of_a_path() {
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().mutual_tls(&pki)).await;
     let arguments = vec![server.endpoint(), pki.ca.cert.clone(), pki.client.cert.clone(), pki.client.key.clone()];
@@ -95,7 +97,7 @@ async fn pem_text_in_the_place_of_a_path_is_the_document() {
 }
 
 #[tokio::test]
-async fn a_panic_inside_is_a_status_and_the_process_lives_on() {
+async fn a_panic_inside_is_a_status_and_the_process_continues() {
     if !cfg!(debug_assertions) {
         return not_run("a panic inside the C library", "a release build has no hook for it");
     }
@@ -177,12 +179,12 @@ async fn a_cplusplus_program_reads_in_pages_writes_and_commits() {
 }
 
 #[tokio::test]
-async fn leaders_candidates_observers_and_work_in_cplusplus_are_owned_and_told() {
+async fn leaders_candidates_observers_and_work_in_cplusplus_are_owned_and_reported() {
     holds_in_cplusplus("election.cpp").await;
 }
 
 #[tokio::test]
-async fn registrations_of_cplusplus_are_owned_changed_and_told() {
+async fn registrations_of_cplusplus_are_owned_changed_and_reported() {
     holds_in_cplusplus("registry.cpp").await;
 }
 
@@ -192,7 +194,7 @@ async fn services_are_found_followed_and_viewed_in_cplusplus() {
 }
 
 #[tokio::test]
-async fn configurations_of_cplusplus_are_loaded_saved_under_conditions_and_told() {
+async fn configurations_of_cplusplus_are_loaded_saved_under_conditions_and_reported() {
     holds_in_cplusplus("config_source.cpp").await;
 }
 
@@ -214,19 +216,19 @@ async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
     let server = Server::plain().await;
     let output = run(compile("async.cpp"), vec![server.endpoint()]).await;
     // The exceptions of handlers while nobody subscribes to the log, and that of a log handler.
-    let said = String::from_utf8_lossy(&output.stderr);
-    let unheard = ["thrown unheard", "something that is no std::exception", "thrown unheard again"];
+    let printed = String::from_utf8_lossy(&output.stderr);
+    let unheard = ["thrown unheard", "something that is not a std::exception", "thrown unheard again"];
     let unheard = unheard.map(|what| format!("gocore_etcd: a handler threw: {what}\n"));
-    assert_eq!(said, unheard.concat());
+    assert_eq!(printed, unheard.concat());
 }
 
 #[tokio::test]
-async fn a_limit_of_cplusplus_that_has_passed_is_a_single_try_and_never_waits_for_ever() {
+async fn a_timeout_of_cplusplus_that_has_passed_is_a_single_try_and_never_waits_for_ever() {
     holds_in_cplusplus("limits.cpp").await;
 }
 
 #[tokio::test]
-async fn watches_of_cplusplus_tell_all_in_order_and_end_also_inside_their_handlers() {
+async fn watches_of_cplusplus_report_all_in_order_and_end_also_inside_their_handlers() {
     holds_in_cplusplus("watch.cpp").await;
 }
 
@@ -288,7 +290,7 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
 
 /// This also holds while etcd is frozen: a limit of 500 ms must not be followed by the default limit of 5 s.
 #[tokio::test]
-async fn the_end_of_a_client_has_one_limit_and_no_dispatched_handler_runs_after_it() {
+async fn the_end_of_a_client_has_one_timeout_and_no_dispatched_handler_runs_after_it() {
     if !has_cplusplus() {
         return;
     }
@@ -306,7 +308,7 @@ async fn the_end_of_a_client_has_one_limit_and_no_dispatched_handler_runs_after_
 
 /// When the client is closed, a program may free what its callbacks use.
 #[tokio::test]
-async fn closing_waits_for_callbacks_also_when_etcd_is_away() {
+async fn closing_waits_for_callbacks_also_when_etcd_is_unavailable() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let mut agent = Agent::spawn(compile("close_agent.c"), [proxy.endpoint()]);

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use gocore_etcd_tests::{Server, not_run};
 
-use crate::story::{compile_with, has_cplusplus, root};
+use crate::fixtures::{compile_with, has_cplusplus, root};
 
 #[tokio::test]
 async fn thread_sanitizer_sees_in_which_order_handlers_and_calls_run() {

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 
 use gocore_etcd_tests::Server;
 
+use crate::fixtures::{compile_with, generated, root, run};
 use crate::header::header;
 use crate::parse::{Function, Header, Item};
-use crate::story::{compile_with, generated, root, run};
 
 /// A call with one invalid or unusual argument.
 struct Case {
@@ -418,7 +418,7 @@ pub(crate) fn source() -> PathBuf {
 }
 
 #[tokio::test]
-async fn each_function_bears_one_wrong_thing_at_a_time_and_names_it() {
+async fn each_function_refuses_each_invalid_argument_by_name() {
     let server = Server::plain().await;
     let program = compile_with(&source().to_string_lossy(), &["-O0"]);
     run(program, vec![server.endpoint()]).await;

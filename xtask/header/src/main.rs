@@ -1,13 +1,13 @@
 //! `cargo xtask header`: writes `include/gocore_etcd.h` and `ffi/abi/symbols.txt` from the sources of `ffi/`.
 //!
 //! cbindgen converts types and functions to C. This module adds the introduction at the top, arranges the items in one
-//! section per module in the order of `ffi/src/lib.rs`, puts the handles first, and adds the `_INIT` macros.
+//! section per file in the order of `ffi/sections.txt`, puts the handles first, and adds the `_INIT` macros.
 
 mod item;
 mod symbols;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -66,7 +66,7 @@ fn write(path: &str, text: &str) -> Result<()> {
     fs::write(&path, text).with_context(|| path.display().to_string())
 }
 
-/// A module of `ffi/`, which becomes a section of the header.
+/// A file of `ffi/src`, which becomes a section of the header.
 struct Section {
     source: String,
     title: String,
@@ -84,30 +84,25 @@ impl Section {
     }
 }
 
-fn sections() -> Result<(Vec<Section>, Vec<PathBuf>)> {
-    let sources = workspace().join("ffi/src");
+fn sections() -> Result<Vec<Section>> {
+    let ffi = workspace().join("ffi");
     let read = |path: &Path| fs::read_to_string(path).with_context(|| path.display().to_string());
-    let root = read(&sources.join("lib.rs"))?;
-    let modules = root.lines().filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'));
-    let (mut sections, mut files) = (Vec::new(), Vec::new());
-    for module in modules {
-        let file = sources.join(format!("{module}.rs"));
-        let source = read(&file)?;
+    let mut sections = Vec::new();
+    for file in read(&ffi.join("sections.txt"))?.lines().filter(|line| !line.starts_with('#')) {
+        let source = read(&ffi.join("src").join(file))?;
         let head: Vec<_> = source.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim).collect();
         let title = head.first().copied().unwrap_or_default().to_owned();
         let intro = head.get(2..).unwrap_or_default().join("\n");
         sections.push(Section { source, title, intro });
-        files.push(file);
     }
-    Ok((sections, files))
+    Ok(sections)
 }
 
 fn generate() -> Result<String> {
-    let (sections, files) = sections()?;
+    let sections = sections()?;
     let root = workspace();
     let config = cbindgen::Config::from_file(root.join("ffi/cbindgen.toml")).map_err(|why| anyhow!(why))?;
-    let builder =
-        files.iter().fold(cbindgen::Builder::new().with_config(config), |builder, file| builder.with_src(file));
+    let builder = cbindgen::Builder::new().with_config(config).with_src(root.join("ffi/src/lib.rs"));
     let bindings = builder.generate().context("cbindgen")?;
     let mut text = Vec::new();
     bindings.write(&mut text);
