@@ -19,7 +19,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
                 match debian::unpacked("nlohmann-json3-dev", "./usr/include/nlohmann") {
                     Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
                     Err(why) => {
-                        not_run("the program with nlohmann/json", &why);
+                        not_run("the program with nlohmann/json", &format!("{why:#}"));
                         continue;
                     }
                 }

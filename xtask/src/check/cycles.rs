@@ -14,7 +14,7 @@ use anyhow::{Context, Result, bail};
 use gocore_etcd_release::paths::workspace;
 
 /// The folders of the crates that are checked.
-const CRATES: &[&str] = &["core", "cli"];
+const CRATES: &[&str] = &["core", "cli", "ffi"];
 
 /// The names from the crate's root to a module or an item.
 type Names<'a> = Vec<&'a str>;
