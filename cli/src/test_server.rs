@@ -1,10 +1,11 @@
 //! `gocore-etcd test-server`: a private etcd for tests.
 
+mod launch;
+
 use std::env;
 use std::ffi::OsString;
 use std::fs;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::thread;
@@ -12,10 +13,10 @@ use std::time::Duration;
 
 use clap::Args;
 use gocore_etcd_core::{Client, ClientConfig};
-use tokio::net::TcpSocket;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
+use self::launch::{Membership, Port, Timing, find_program, variables};
 use crate::failure::{self, Failure, Outcome};
 use crate::guardian::{Forked, Guardian, Options, Program};
 use crate::output::{Output, print};
@@ -26,6 +27,8 @@ use crate::supervisor::{Supervisor, Verdict};
 const START: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 const LOG: &str = "log";
+/// Shorter than etcd's defaults, so that a single member elects itself at once and leases may be short.
+const TIMING: Timing = Timing { heartbeat: Duration::from_millis(50), election: Duration::from_millis(500) };
 
 /// Run a private etcd for tests, until a command or standard input ends
 #[derive(Args)]
@@ -92,29 +95,11 @@ fn find() -> Outcome<PathBuf> {
             Err(Failure::new(127, format!("ETCD_BIN: {} is no file", path.display())))
         };
     }
-    let folders = env::var_os("PATH").unwrap_or_default();
-    let found = env::split_paths(&folders).map(|folder| folder.join("etcd")).find(|path| path.is_file());
-    found.ok_or_else(|| {
+    find_program(&env::var_os("PATH").unwrap_or_default(), "etcd").ok_or_else(|| {
         let why = "there is no etcd on the PATH: install one, from https://github.com/etcd-io/etcd/releases or with \
                    `apt-get install etcd-server`, or set $ETCD_BIN";
         Failure::new(127, why)
     })
-}
-
-/// Ports that the kernel gives to nobody else while the sockets exist. They are bound and do not listen, so on Linux etcd
-/// can use the same ports.
-type Ports = [TcpSocket; 2];
-
-fn reserve() -> io::Result<(Ports, [SocketAddr; 2])> {
-    let bind = || {
-        let socket = TcpSocket::new_v4()?;
-        socket.set_reuseaddr(true)?;
-        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-        let address = socket.local_addr()?;
-        Ok::<_, io::Error>((socket, address))
-    };
-    let ((client, client_address), (peer, peer_address)) = (bind()?, bind()?);
-    Ok(([client, peer], [client_address, peer_address]))
 }
 
 /// Starts etcd and waits until it answers.
@@ -123,29 +108,20 @@ async fn start(
     directory: &Path,
     server: &mut Guardian,
     signals: &mut Signals,
-) -> Outcome<(String, Option<Ports>)> {
-    let (ports, [client, peer]) = reserve().map_err(|error| failed(&format!("no free port: {error}")))?;
-    let flags = [
-        format!("--data-dir={}", directory.join("data").display()),
-        format!("--listen-client-urls=http://{client}"),
-        format!("--advertise-client-urls=http://{client}"),
-        format!("--listen-peer-urls=http://{peer}"),
-        format!("--initial-advertise-peer-urls=http://{peer}"),
-        format!("--initial-cluster=default=http://{peer}"),
-        // A single member elects itself at once, and leases may be short.
-        "--heartbeat-interval=50".to_owned(),
-        "--election-timeout=500".to_owned(),
-        "--log-level=error".to_owned(),
-    ];
-    let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.map(OsString::from)).collect();
-    // etcd reads its settings also from variables. Only the flags must apply.
+) -> Outcome<(String, Option<[Port; 2]>)> {
+    let reserve = || Port::reserve().map_err(|error| failed(&format!("no free port: {error}")));
+    let (client, peer) = (reserve()?, reserve()?);
+    let mut flags = Membership::single(&client, &peer).flags("http", &client, &peer, directory, TIMING);
+    flags.push("--log-level=error".to_owned());
+    let address = client.address().to_string();
+    let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.into_iter().map(OsString::from)).collect();
     let variables = variables("ETCD_").map(|name| (name, None)).collect();
     // On other systems, etcd can listen only once the sockets are closed.
-    let ports = cfg!(target_os = "linux").then_some(ports);
+    let ports = cfg!(target_os = "linux").then_some([client, peer]);
     server.start(Program { command, variables, log: Some(directory.join(LOG)) }, None).await?;
     let end = Instant::now() + START;
     let answers = async {
-        while Client::connect(ClientConfig::new([client.to_string()])).await.is_err() {
+        while Client::connect(ClientConfig::new([address.as_str()])).await.is_err() {
             if Instant::now() > end {
                 return Err(failed(&format!("it does not answer within {START:?}")));
             }
@@ -157,7 +133,7 @@ async fn start(
         answers = signals.limit(answers) => answers?,
         end = server.ended() => return Err(ended(end, directory)),
     }
-    Ok((client.to_string(), ports))
+    Ok((address, ports))
 }
 
 /// Runs the command, and ends it if the server ends.
@@ -214,9 +190,4 @@ fn ended(end: Outcome<()>, directory: &Path) -> Failure {
 
 fn failed(why: &str) -> Failure {
     Failure::new(failure::OTHER, format!("etcd: {why}"))
-}
-
-/// The names of the environment variables that begin so.
-fn variables(prefix: &str) -> impl Iterator<Item = String> {
-    env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(move |name| name.starts_with(prefix))
 }

@@ -13,7 +13,8 @@
 //!
 //! # Layout
 //! - [`binary`]: finds, builds or downloads the etcd binary
-//! - [`server`]: a private server: options (auth, TLS, quota), freeze, kill, restart, backups, log
+//! - [`server`]: a private server: options (auth, TLS, quota), freeze, kill, restart, backups, log. Ports and basic flags
+//!   come from `cli/src/test_server/launch.rs`, which `gocore-etcd test-server` uses too
 //! - [`cluster`]: several members, with a proxy in front of each client port and each peer port
 //! - [`proxy`]: a TCP proxy that forwards, delays, refuses, drops, holds back one direction, or resets
 //! - [`grpc_proxy`]: etcd's gRPC proxy; [`balancer`]: nginx, HAProxy and a minimal load balancer
@@ -50,6 +51,8 @@ pub mod go;
 pub mod grpc_proxy;
 pub mod history;
 mod http;
+#[path = "../../cli/src/test_server/launch.rs"]
+mod launch;
 pub mod metrics;
 mod port;
 pub mod process;

@@ -23,10 +23,11 @@ use tokio::time::{Instant, sleep};
 pub use auth::{Auth, Token};
 pub use backup::Backup;
 pub use options::ServerOptions;
-pub(crate) use options::Timing;
 
 use crate::binary::{Etcd, Version};
 use crate::child::Tied;
+use crate::launch::{DATA, variables};
+pub(crate) use crate::launch::{Membership, Timing};
 use crate::metrics::Metrics;
 use crate::port::Port;
 use crate::{http, tls, trace};
@@ -51,17 +52,6 @@ pub struct Server {
     pid: Arc<AtomicU32>,
 }
 
-/// The identity of a server within its cluster.
-#[derive(Debug, Clone)]
-pub(crate) struct Membership {
-    pub(crate) name: String,
-    pub(crate) initial_cluster: String,
-    /// The address for the other members.
-    pub(crate) peer_address: SocketAddr,
-    /// The address that it advertises to clients.
-    pub(crate) client_address: SocketAddr,
-}
-
 pub(crate) struct Ports {
     pub(crate) client: Port,
     pub(crate) peer: Port,
@@ -74,7 +64,7 @@ impl Server {
     /// # Panics
     /// If there is no etcd, or if it does not become healthy. Its log is printed.
     pub async fn start(options: ServerOptions) -> Server {
-        let mut server = Server::alone(options);
+        let mut server = Server::single(options);
         server.launch();
         server.until_healthy().await;
         server.enable_auth().await;
@@ -86,15 +76,9 @@ impl Server {
         Server::start(ServerOptions::new()).await
     }
 
-    fn alone(options: ServerOptions) -> Server {
+    fn single(options: ServerOptions) -> Server {
         let ports = Ports::reserve();
-        let peer_address = ports.peer.address();
-        let membership = Membership {
-            name: "alone".into(),
-            initial_cluster: format!("alone=http://{peer_address}"),
-            peer_address,
-            client_address: ports.client.address(),
-        };
+        let membership = Membership::single(&ports.client, &ports.peer);
         Server::new(options, membership, ports, Arc::default())
     }
 
@@ -113,11 +97,8 @@ impl Server {
         let etcd = self.etcd();
         let mut command = Command::new(&etcd.path);
         command.args(flags::flags(etcd, &self.options, &self.membership, &self.ports, self.dir.path()));
-        // etcd also reads ETCD_… variables. Only the flags must apply.
-        for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("ETCD_") {
-                command.env_remove(name);
-            }
+        for name in variables("ETCD_") {
+            command.env_remove(name);
         }
         let log = OpenOptions::new().create(true).append(true).open(self.log_file()).expect("the server's log");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
@@ -176,7 +157,7 @@ impl Server {
 
     /// The file with the certificate that etcd has generated for [`ServerOptions::auto_tls`].
     pub fn auto_tls_certificate(&self) -> PathBuf {
-        self.dir.path().join(flags::DATA).join("fixtures/client/cert.pem")
+        self.dir.path().join(DATA).join("fixtures/client/cert.pem")
     }
 
     /// The address for clients.
@@ -298,7 +279,7 @@ impl Server {
     }
 
     fn data(&self) -> PathBuf {
-        self.dir.path().join(flags::DATA)
+        self.dir.path().join(DATA)
     }
 
     fn log_file(&self) -> PathBuf {

@@ -2,10 +2,10 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use super::{ETCD_BIN, Etcd, OLDEST, Origin, fetch, target};
+use crate::launch::find_program;
 use crate::python::Python;
 
 /// Where to look for an etcd, and the tools that can obtain one.
@@ -68,9 +68,7 @@ impl Machine {
 
     /// The first executable file with this name on PATH.
     pub(super) fn in_path(&self, name: &str) -> Option<PathBuf> {
-        let executable =
-            |path: &PathBuf| path.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0);
-        env::split_paths(&self.path).map(|dir| dir.join(name)).find(executable)
+        find_program(&self.path, name)
     }
 }
 

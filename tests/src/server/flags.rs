@@ -2,15 +2,12 @@
 
 use std::path::Path;
 
-use super::options::{Certificate, ServerOptions, Timing, Tls};
-use super::{Membership, Ports};
+use super::options::{Certificate, ServerOptions, Tls};
+use super::{Membership, Ports, Timing};
 use crate::binary::{Etcd, Version};
 
 /// The first version that can run without fsync. Tests do not need it, because they never simulate a power failure.
 const NO_FSYNC: Version = Version { major: 3, minor: 5, patch: 0 };
-
-/// The name of the data directory.
-pub(super) const DATA: &str = "data";
 
 pub(super) fn flags(
     etcd: &Etcd,
@@ -19,24 +16,15 @@ pub(super) fn flags(
     ports: &Ports,
     dir: &Path,
 ) -> Vec<String> {
-    let scheme = options.scheme();
-    let timing = options.timing.unwrap_or(Timing::ALONE);
-    let mut flags = vec![
-        format!("--name={}", membership.name),
-        format!("--data-dir={}", dir.join(DATA).display()),
-        format!("--listen-client-urls={scheme}://127.0.0.1:{}", ports.client.number()),
-        format!("--advertise-client-urls={scheme}://{}", membership.client_address),
-        format!("--listen-peer-urls=http://127.0.0.1:{}", ports.peer.number()),
-        format!("--initial-advertise-peer-urls=http://{}", membership.peer_address),
-        format!("--initial-cluster={}", membership.initial_cluster),
+    let timing = options.timing.unwrap_or(Timing::SINGLE_MEMBER);
+    let mut flags = membership.flags(options.scheme(), &ports.client, &ports.peer, dir, timing);
+    flags.extend([
         // Always plain HTTP, so that health checks and metrics need neither TLS nor authentication.
         format!("--listen-metrics-urls=http://127.0.0.1:{}", ports.metrics.number()),
-        format!("--heartbeat-interval={}", timing.heartbeat.as_millis()),
-        format!("--election-timeout={}", timing.election.as_millis()),
         "--logger=zap".into(),
         "--log-outputs=stderr".into(),
         "--log-level=warn".to_owned(),
-    ];
+    ]);
     if etcd.version >= NO_FSYNC {
         flags.push("--unsafe-no-fsync".into());
     }

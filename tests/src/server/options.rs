@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Auth;
 use crate::binary::Etcd;
+use crate::launch::Timing;
 use crate::tls::Pki;
 
 /// Options of a [`Server`](super::Server), or of every member of a cluster. The default is a plain server.
@@ -36,19 +37,12 @@ pub(crate) enum Certificate {
     Nameless,
 }
 
-/// etcd's heartbeat interval and election timeout. The shortest lease TTL is 1.5 election timeouts, in whole seconds.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Timing {
-    pub(crate) heartbeat: Duration,
-    pub(crate) election: Duration,
-}
-
 impl Timing {
     /// etcd's default timing. Leases last at least 2 s.
     pub(crate) const ETCD: Timing = Timing { heartbeat: Duration::from_millis(100), election: Duration::from_secs(1) };
     /// For a single server, which waits for no other member. It leads after 0.2 s instead of 1.2 s, and leases last at
     /// least 1 s.
-    pub(crate) const ALONE: Timing =
+    pub(crate) const SINGLE_MEMBER: Timing =
         Timing { heartbeat: Duration::from_millis(20), election: Duration::from_millis(200) };
 }
 
