@@ -166,7 +166,7 @@ impl Programs {
         Ok(programs)
     }
 
-    /// The missing languages with the reasons, on one line for a person; empty if none is missing.
+    /// The missing languages with the reasons, on one line; empty if none is missing.
     pub fn missing(&self) -> String {
         let describe = |(language, why): &(Language, String)| format!("{} ({why})", language.name());
         self.missing.iter().map(describe).collect::<Vec<_>>().join(", ")

@@ -13,17 +13,17 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::child::Tied;
+use crate::child::ChildGuard;
 use crate::debian::unpacked;
 use crate::documents::blocks_of;
 use crate::eventually;
 use crate::port::Port;
 
 /// How long it may take to start on a busy machine.
-const START: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Passes the connections to `address` to `members` in turn, without health checks, until the result is dropped. Returns
-/// the address too, whose port is a free one if it was 0.
+/// Passes the connections to `address` to `members` in turn, without health checks, until the result is dropped.
+/// Returns the address too, whose port is a free one if it was 0.
 ///
 /// # Panics
 /// If the address is in use.
@@ -78,7 +78,7 @@ impl Setup {
 /// A running nginx or HAProxy.
 #[derive(Debug)]
 pub struct Balancer {
-    _process: Tied,
+    _process: ChildGuard,
     address: SocketAddr,
     directory: TempDir,
 }
@@ -106,8 +106,8 @@ impl Balancer {
         fs::write(&file, settings).expect("the file of the settings");
         let log = File::create(directory.path().join("log")).expect("the log");
         command.arg(file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-        let balancer = Balancer { _process: Tied::spawn(command).expect("it runs"), address, directory };
-        eventually(START, "the balancer listens", async || TcpStream::connect(address).await.ok()).await;
+        let balancer = Balancer { _process: ChildGuard::spawn(command).expect("it runs"), address, directory };
+        eventually(START_TIMEOUT, "the balancer listens", async || TcpStream::connect(address).await.ok()).await;
         Ok(balancer)
     }
 

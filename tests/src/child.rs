@@ -1,4 +1,4 @@
-//! A child process that ends at the latest with this process, and the signals that tests send to it.
+//! A child process that exits at the latest with this process, and the signals that tests send to it.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -7,32 +7,32 @@ use std::process::{Child, Command, ExitStatus};
 use std::sync::{LazyLock, Mutex, mpsc};
 use std::thread;
 
-type Order = (Command, mpsc::Sender<io::Result<Child>>);
+type SpawnRequest = (Command, mpsc::Sender<io::Result<Child>>);
 
 /// Starts all children on one thread that lives as long as this process, because PR_SET_PDEATHSIG refers to the
 /// *thread* that forks.
-static SPAWNER: LazyLock<Mutex<mpsc::Sender<Order>>> = LazyLock::new(|| {
-    let (orders, inbox) = mpsc::channel::<Order>();
+static SPAWNER: LazyLock<Mutex<mpsc::Sender<SpawnRequest>>> = LazyLock::new(|| {
+    let (requests, inbox) = mpsc::channel::<SpawnRequest>();
     let run = move || {
-        for (mut command, answer) in inbox {
-            let _ = answer.send(command.spawn());
+        for (mut command, reply) in inbox {
+            let _ = reply.send(command.spawn());
         }
     };
     thread::Builder::new().name("spawner".into()).spawn(run).expect("the spawner thread");
-    Mutex::new(orders)
+    Mutex::new(requests)
 });
 
 /// A child process. It is killed when this value is dropped, and on Linux by the kernel when this process dies for any
 /// reason.
 #[derive(Debug)]
-pub(crate) struct Tied {
+pub(crate) struct ChildGuard {
     pub(crate) child: Child,
 }
 
-impl Tied {
-    pub(crate) fn spawn(mut command: Command) -> io::Result<Tied> {
+impl ChildGuard {
+    pub(crate) fn spawn(mut command: Command) -> io::Result<ChildGuard> {
         let parent = std::process::id();
-        // Its own process group, so that Ctrl-C reaches only this process, which then ends its children.
+        // Its own process group, so that Ctrl-C reaches only this process, which then terminates its children.
         command.process_group(0);
         // SAFETY: the closure calls async-signal-safe functions only and allocates nothing.
         unsafe {
@@ -48,11 +48,11 @@ impl Tied {
                 Ok(())
             });
         }
-        let (answer, inbox) = mpsc::channel();
-        let orders = SPAWNER.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        orders.send((command, answer)).expect("the spawner lives");
-        drop(orders);
-        Ok(Tied { child: inbox.recv().expect("the spawner answers")? })
+        let (reply, inbox) = mpsc::channel();
+        let requests = SPAWNER.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        requests.send((command, reply)).expect("the spawner runs");
+        drop(requests);
+        Ok(ChildGuard { child: inbox.recv().expect("the spawner answers")? })
     }
 
     pub(crate) fn pid(&self) -> u32 {
@@ -95,7 +95,7 @@ impl Tied {
     }
 }
 
-impl Drop for Tied {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         let _ = self.kill();
     }

@@ -16,11 +16,11 @@ use crate::proxy::Proxy;
 use crate::server::{Auth, Membership, Ports, Server, ServerOptions, Timing};
 
 /// How long the election of a new leader may take on a busy machine. etcd needs 1 to 3 s.
-const ELECTION: Duration = Duration::from_secs(20);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The number of clusters that a test program runs at once. With more, members may get no CPU time for a second, and
 /// other members and clients would treat them as failed. Further tests wait.
-static TURNS: Semaphore = Semaphore::const_new(3);
+static CLUSTER_PERMITS: Semaphore = Semaphore::const_new(3);
 
 /// Options of a cluster.
 #[derive(Debug, Clone)]
@@ -53,8 +53,8 @@ impl ClusterOptions {
 #[derive(Debug)]
 pub struct Cluster {
     members: Vec<Member>,
-    /// Released after the members have ended.
-    _turn: SemaphorePermit<'static>,
+    /// Released after the members have exited.
+    _permit: SemaphorePermit<'static>,
 }
 
 #[derive(Debug)]
@@ -89,7 +89,7 @@ impl Cluster {
     /// # Panics
     /// If the cluster does not become healthy. The logs of the members are printed.
     pub async fn start_with(options: ClusterOptions) -> Cluster {
-        let turn = TURNS.acquire().await.expect("nobody closes it");
+        let turn = CLUSTER_PERMITS.acquire().await.expect("the semaphore is never closed");
         let mut cluster = Cluster::build(options, turn);
         // A starting member contacts the others. If one accepts the connection but does not answer yet, this takes 2 s.
         // If the connection is refused, the member continues at once.
@@ -135,7 +135,7 @@ impl Cluster {
             let server = Server::new(server.clone(), membership, ports, pids[i].clone());
             Member { server, clients, peers, peer_delay }
         };
-        Cluster { members: ports.into_iter().zip(peers).enumerate().map(member).collect(), _turn: turn }
+        Cluster { members: ports.into_iter().zip(peers).enumerate().map(member).collect(), _permit: turn }
     }
 
     /// The number of members.
@@ -186,7 +186,7 @@ impl Cluster {
     /// # Panics
     /// If there is no leader in time, for example without a quorum.
     pub async fn leader(&self) -> usize {
-        eventually(ELECTION, "the members that answer agree on a leader among them", async || {
+        eventually(ELECTION_TIMEOUT, "the members that answer agree on a leader among them", async || {
             self.agreed_leader().await
         })
         .await
@@ -198,7 +198,7 @@ impl Cluster {
     /// If that does not happen in time.
     pub async fn leader_other_than(&self, old: usize) -> usize {
         let other = async || self.agreed_leader().await.filter(|leader| *leader != old);
-        eventually(ELECTION, "another leader", other).await
+        eventually(ELECTION_TIMEOUT, "another leader", other).await
     }
 
     /// A member that does not lead: the one after the leader.
@@ -221,13 +221,13 @@ impl Cluster {
     }
 
     async fn answering(&self) -> Vec<(usize, Metrics)> {
-        let mut answers = Vec::new();
-        for (i, member) in self.members.iter().enumerate().filter(|(_, member)| member.server.answers()) {
+        let mut is_responsive = Vec::new();
+        for (i, member) in self.members.iter().enumerate().filter(|(_, member)| member.server.is_responsive()) {
             if let Ok(metrics) = member.server.try_metrics().await {
-                answers.push((i, metrics));
+                is_responsive.push((i, metrics));
             }
         }
-        answers
+        is_responsive
     }
 
     /// Sends SIGSTOP to a member, see [`Server::freeze`].

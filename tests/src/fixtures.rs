@@ -15,7 +15,7 @@ use crate::clock::boottime;
 use crate::process::Event;
 use crate::{Auth, Server};
 
-/// The limit for things that normally happen at once, while the machine is busy with other tests.
+/// The timeout for things that normally happen at once, while the machine is busy with other tests.
 pub const SOON: Duration = Duration::from_secs(15);
 
 /// The time after which a future that cannot complete is dropped.
@@ -119,13 +119,13 @@ pub async fn polled<F: Future>(future: F, polls: u32, within: Duration) -> Optio
     timeout(within, counted).await.ok().flatten()
 }
 
-/// Waits as a program does that looks between other work: polls the future of `next` once, drops it, and repeats that
+/// Waits like a program that polls between other work: polls the future of `next` once, drops it, and repeats that
 /// until there is a result.
 ///
 /// # Panics
 /// If there is no result soon.
 pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
-    let looks = async {
+    let polling = async {
         loop {
             match polled(next(), 1, SHORT_WAIT).await {
                 Some(result) => return result,
@@ -133,7 +133,7 @@ pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
             }
         }
     };
-    timeout(SOON, looks).await.expect("a result, although no wait is long")
+    timeout(SOON, polling).await.expect("a result, although no wait is long")
 }
 
 /// Drops an attempt after 0, 1, 2… polls, and checks each time that nothing is left. Ends when an attempt completes.

@@ -18,7 +18,7 @@ pub fn lacks() -> Option<String> {
     // Fast if the modules are already downloaded.
     go(&["mod", "download"])
         .err()
-        .map(|why| format!("its modules could not be had: {}", last_line(&format!("{why:#}"))))
+        .map(|why| format!("its modules could not be downloaded: {}", last_line(&format!("{why:#}"))))
 }
 
 /// The program. It is built once, which takes about a minute, and again when a source has changed.
@@ -45,7 +45,7 @@ fn go(args: &[&str]) -> Result<()> {
 }
 
 fn path(path: &Path) -> Result<String> {
-    path.to_str().map(str::to_owned).context("the target directory's name is no text")
+    path.to_str().map(str::to_owned).context("the target directory's name is not UTF-8")
 }
 
 fn last_line(text: &str) -> &str {

@@ -6,18 +6,18 @@ use std::time::Duration;
 
 use tokio::net::TcpStream;
 
-use crate::child::Tied;
+use crate::child::ChildGuard;
 use crate::port::Port;
 use crate::{Server, eventually};
 
 /// How long it may take to start on a busy machine.
-const START: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A running `etcd grpc-proxy`.
 #[derive(Debug)]
 pub struct GrpcProxy {
     address: SocketAddr,
-    _process: Tied,
+    _process: ChildGuard,
 }
 
 impl GrpcProxy {
@@ -41,8 +41,8 @@ impl GrpcProxy {
         command.arg(format!("--endpoints={}", server.address())).arg(format!("--listen-addr={address}"));
         command.args(flags);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let process = Tied::spawn(command).expect("etcd runs");
-        eventually(START, "the gRPC proxy listens", async || TcpStream::connect(address).await.ok()).await;
+        let process = ChildGuard::spawn(command).expect("etcd runs");
+        eventually(START_TIMEOUT, "the gRPC proxy listens", async || TcpStream::connect(address).await.ok()).await;
         GrpcProxy { address, _process: process }
     }
 

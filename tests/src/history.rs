@@ -6,7 +6,7 @@ use crate::fixtures::SOON;
 use etcd_client::{EventType, WatchOptions};
 use tokio::time::timeout;
 
-/// The token and identity of a leader, without the revision; None if nobody leads.
+/// The token and identity of a leader, without the revision; None if there is no leader.
 pub type Pair = Option<(i64, String)>;
 
 /// The history of an election, and of a journal key that its leaders write.
@@ -57,7 +57,7 @@ impl History {
     ///
     /// # Panics
     /// If the order is wrong, or if the observer does not know the last leader.
-    pub fn judge(&self, who: &str, seen: &[Pair]) -> usize {
+    pub fn verify(&self, who: &str, seen: &[Pair]) -> usize {
         let mut led = self.led.iter();
         for (n, pair) in seen.iter().enumerate() {
             assert!(led.any(|led| led == pair), "{who} saw {pair:?} after {:?}\n{:?}", &seen[..n], self.led);

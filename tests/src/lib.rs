@@ -13,12 +13,12 @@
 //!
 //! # Layout
 //! - [`binary`]: finds, builds or downloads the etcd binary
-//! - [`server`]: a private server: options (auth, TLS, quota), freeze, kill, restart, backups, log. Ports and basic flags
-//!   come from `cli/src/test_server/launch.rs`, which `gocore-etcd test-server` uses too
+//! - [`server`]: a private server: options (auth, TLS, quota), freeze, kill, restart, backups, log. Ports and basic
+//!   flags come from `cli/src/test_server/launch.rs`, which `gocore-etcd test-server` uses too
 //! - [`cluster`]: several members, with a proxy in front of each client port and each peer port
 //! - [`proxy`]: a TCP proxy that forwards, delays, refuses, drops, holds back one direction, or resets
 //! - [`grpc_proxy`]: etcd's gRPC proxy; [`balancer`]: nginx, HAProxy and a minimal load balancer
-//! - [`conformance`]: what every etcd answers, also the model of the simulation
+//! - [`conformance`]: the responses that every etcd must give, and also the model of the simulation
 //! - [`metrics`]: a server's metrics: requests by method, proposals
 //! - [`debian`]: packages of Debian, unpacked for the tests
 //! - [`tls`]: valid and invalid certificates
@@ -32,7 +32,7 @@
 //!
 //! The crate [`gocore_etcd_release`] builds the packages that the tests install.
 //!
-//! Every process that the harness starts ends with the test process, even if that is killed. When a test panics, the
+//! Every process that the harness starts exits with the test process, even if that is killed. When a test panics, the
 //! logs of its servers are printed.
 
 pub mod agents;

@@ -15,7 +15,7 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use crate::child::Tied;
+use crate::child::ChildGuard;
 use crate::clock::boottime;
 use crate::fixtures::SOON;
 
@@ -27,7 +27,7 @@ const LAST_LINES: usize = 30;
 pub struct Event {
     /// When the line was received, on [`boottime`]. Events that need millisecond precision contain a time of their own.
     pub at: Duration,
-    /// The line as JSON. If it is not valid JSON, a string with the text.
+    /// The line as JSON. If it is not valid JSON, the line as a string.
     pub body: Value,
 }
 
@@ -41,7 +41,7 @@ impl Event {
 /// A running agent. It is killed when this value is dropped, and when this process dies.
 #[derive(Debug)]
 pub struct Agent {
-    process: Tied,
+    process: ChildGuard,
     stdin: Option<ChildStdin>,
     events: mpsc::UnboundedReceiver<Event>,
     /// Events that arrived while another one was expected.
@@ -104,7 +104,7 @@ impl Agent {
     pub fn spawn_command(mut command: Command) -> Agent {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let shown = format!("{command:?}");
-        let mut process = Tied::spawn(command).unwrap_or_else(|error| panic!("{shown}: {error}"));
+        let mut process = ChildGuard::spawn(command).unwrap_or_else(|error| panic!("{shown}: {error}"));
         let stdout = process.child.stdout.take().expect("stdout is piped");
         let stderr = process.child.stderr.take().expect("stderr is piped");
         let (report, events) = mpsc::unbounded_channel();
@@ -131,18 +131,18 @@ impl Agent {
     /// Sends a command.
     ///
     /// # Errors
-    /// If the agent has ended.
+    /// If the agent has exited.
     pub fn send(&mut self, command: &Value) -> io::Result<()> {
         let stdin = self.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
         stdin.write_all(format!("{command}\n").as_bytes())
     }
 
-    /// Closes the agent's stdin, which asks it to end.
+    /// Closes the agent's stdin, which asks it to exit.
     pub fn close_stdin(&mut self) {
         self.stdin = None;
     }
 
-    /// Returns the next event, or `None` after the last event of an agent that has ended.
+    /// Returns the next event, or `None` after the last event of an agent that has exited.
     ///
     /// # Cancel safety
     /// No event is lost.
@@ -161,7 +161,7 @@ impl Agent {
     /// Waits for the next event with this name. Other events are kept for later calls.
     ///
     /// # Panics
-    /// After `within`, or if the agent ends without the event. The message contains its last lines.
+    /// After `within`, or if the agent exits without the event. The message contains its last lines.
     pub async fn expect(&mut self, name: &str, within: Duration) -> Event {
         if let Some(at) = self.passed_over.iter().position(|event| event.name() == name) {
             return self.passed_over.remove(at).expect("it was just seen there");
@@ -171,7 +171,7 @@ impl Agent {
             match timeout_at(end, self.events.recv()).await {
                 Ok(Some(event)) if event.name() == name => return event,
                 Ok(Some(event)) => self.passed_over.push_back(event),
-                Ok(None) => panic!("the agent ended without `{name}`; its last lines:{}", self.last),
+                Ok(None) => panic!("the agent exited without `{name}`; its last lines:{}", self.last),
                 Err(_) => panic!("no `{name}` within {within:?}; the agent's last lines:{}", self.last),
             }
         }
@@ -197,12 +197,12 @@ impl Agent {
         self.process.terminate();
     }
 
-    /// Sends SIGKILL. Returns when the process has ended.
+    /// Sends SIGKILL. Returns when the process has exited.
     pub fn kill(&mut self) {
         let _ = self.process.kill();
     }
 
-    /// Waits until the process has ended.
+    /// Waits until the process has exited.
     ///
     /// # Panics
     /// After `within`.

@@ -5,7 +5,7 @@
 //! old mode afterwards. Bytes that are held back are not lost; they are forwarded when the mode allows it, as in a real
 //! network.
 
-mod door;
+mod listener;
 mod pump;
 
 use std::fmt;
@@ -19,7 +19,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use crate::runtime::harness;
-use door::Door;
+use listener::Listener;
 use pump::Direction;
 
 /// How the proxy handles traffic.
@@ -32,13 +32,13 @@ pub enum Mode {
     /// Refuses new connections. Existing ones continue.
     Refuse,
     /// Forwards nothing, in either direction, without an error. Existing connections stay open but silent, and new ones
-    /// get no answer to their SYN. (With a frozen server, the kernel still accepts connections.)
+    /// get no response to their SYN. (With a frozen server, the kernel still accepts connections.)
     BlackHole,
     /// Resets all connections and refuses new ones.
     Cut,
-    /// Forwards requests but no answers, which simulates lost answers.
+    /// Forwards requests but no responses, which simulates lost responses.
     HoldAnswers,
-    /// Forwards answers to earlier requests, but no requests.
+    /// Forwards responses to earlier requests, but no requests.
     HoldRequests,
 }
 
@@ -68,7 +68,7 @@ pub struct Proxy {
 
 struct Shared {
     target: SocketAddr,
-    door: Door,
+    listener: Listener,
     gate: watch::Sender<Gate>,
     identify: Box<Identify>,
     accepted: AtomicU64,
@@ -104,7 +104,7 @@ impl Proxy {
         let _runtime = harness().enter();
         let shared = Arc::new(Shared {
             target,
-            door: Door::open().expect("a loopback port for the proxy"),
+            listener: Listener::open().expect("a loopback port for the proxy"),
             gate: watch::Sender::new(Gate { mode: Mode::Pass, epoch: 0, muted: 0 }),
             identify: Box::new(identify),
             accepted: AtomicU64::new(0),
@@ -118,7 +118,7 @@ impl Proxy {
 
     /// The address for clients.
     pub fn address(&self) -> SocketAddr {
-        self.shared.door.address()
+        self.shared.listener.address()
     }
 
     /// `127.0.0.1:port`.
@@ -143,9 +143,9 @@ impl Proxy {
         });
         let _runtime = harness().enter();
         match mode {
-            Mode::Pass | Mode::Delay(_) | Mode::HoldAnswers | Mode::HoldRequests => self.shared.door.let_in(),
-            Mode::Refuse | Mode::Cut => self.shared.door.refuse(),
-            Mode::BlackHole => self.shared.door.ignore(),
+            Mode::Pass | Mode::Delay(_) | Mode::HoldAnswers | Mode::HoldRequests => self.shared.listener.accept(),
+            Mode::Refuse | Mode::Cut => self.shared.listener.refuse(),
+            Mode::BlackHole => self.shared.listener.ignore(),
         }
         .expect("the proxy's port is reserved");
     }
@@ -219,7 +219,7 @@ impl Drop for Proxy {
             gate.mode = Mode::Cut;
             gate.epoch += 1;
         });
-        self.shared.door.shut();
+        self.shared.listener.close();
     }
 }
 
@@ -231,7 +231,7 @@ impl fmt::Debug for Proxy {
 }
 
 impl Gate {
-    fn lets(&self, direction: Direction, source: &Source) -> bool {
+    fn allows(&self, direction: Direction, source: &Source) -> bool {
         let muted = self.muted != 0 && source.is_some_and(|source| self.muted & (1 << source) != 0);
         !muted
             && match self.mode {
@@ -257,7 +257,7 @@ impl Gate {
 }
 
 async fn accept(shared: Arc<Shared>) {
-    while let Some((client, from)) = shared.door.next().await {
+    while let Some((client, from)) = shared.listener.next().await {
         let epoch = shared.gate.borrow().epoch;
         harness().spawn(serve(shared.clone(), client, from, epoch));
     }
@@ -267,7 +267,7 @@ async fn accept(shared: Arc<Shared>) {
 async fn serve(shared: Arc<Shared>, client: TcpStream, from: SocketAddr, epoch: u64) {
     shared.accepted.fetch_add(1, Relaxed);
     shared.open.fetch_add(1, Relaxed);
-    // Other connections must go on meanwhile.
+    // Other connections must continue meanwhile.
     let source = Source::new(Box::new(|| tokio::task::block_in_place(|| (shared.identify)(from))));
     match connect(&shared, epoch).await {
         // The client and the target notice the error themselves.

@@ -25,7 +25,7 @@ pub use backup::Backup;
 pub use options::ServerOptions;
 
 use crate::binary::{Etcd, Version};
-use crate::child::Tied;
+use crate::child::ChildGuard;
 use crate::launch::{DATA, variables};
 pub(crate) use crate::launch::{Membership, Timing};
 use crate::metrics::Metrics;
@@ -33,21 +33,21 @@ use crate::port::Port;
 use crate::{http, tls, trace};
 
 /// How long a server may take to become healthy while the machine is busy with other tests.
-const START: Duration = Duration::from_secs(30);
-/// How long to wait for an answer to a health check. A frozen server never answers.
-const LOOK: Duration = Duration::from_secs(2);
-const POLL: Duration = Duration::from_millis(15);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long to wait for a response to a health check. A frozen server never answers.
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// Older servers determine the cluster version only seconds after they are healthy.
-const SETTLES_AT_ONCE: Version = Version { major: 3, minor: 5, patch: 0 };
+const REPORTS_CLUSTER_VERSION_AT_ONCE: Version = Version { major: 3, minor: 5, patch: 0 };
 
-/// An etcd that runs, or that was killed and can be restarted. Dropping it ends it and removes its data.
+/// An etcd that runs, or that was killed and can be restarted. Dropping it kills it and removes its data.
 #[derive(Debug)]
 pub struct Server {
     options: ServerOptions,
     membership: Membership,
     ports: Ports,
     dir: TempDir,
-    process: Option<Tied>,
+    process: Option<ChildGuard>,
     frozen: AtomicBool,
     pid: Arc<AtomicU32>,
 }
@@ -102,7 +102,7 @@ impl Server {
         }
         let log = OpenOptions::new().create(true).append(true).open(self.log_file()).expect("the server's log");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-        let process = Tied::spawn(command).unwrap_or_else(|error| panic!("{}: {error}", etcd.path.display()));
+        let process = ChildGuard::spawn(command).unwrap_or_else(|error| panic!("{}: {error}", etcd.path.display()));
         self.pid.store(process.pid(), Relaxed);
         self.process = Some(process);
     }
@@ -119,28 +119,28 @@ impl Server {
     }
 
     async fn until(&mut self, state: &str, reached: impl AsyncFn(&Server) -> bool) {
-        let end = Instant::now() + START;
+        let end = Instant::now() + START_TIMEOUT;
         let mut relaunches = 3;
         while !reached(self).await {
-            if let Some(status) = self.process.as_mut().and_then(Tied::exited) {
+            if let Some(status) = self.process.as_mut().and_then(ChildGuard::exited) {
                 // The port is reserved, but another process may have bound it with SO_REUSEPORT.
-                assert!(relaunches > 0 && self.log().contains("address already in use"), "etcd ended: {status}");
+                assert!(relaunches > 0 && self.log().contains("address already in use"), "etcd exited: {status}");
                 relaunches -= 1;
                 self.launch();
             }
-            assert!(Instant::now() < end, "etcd is not {state} after {START:?}");
-            sleep(POLL).await;
+            assert!(Instant::now() < end, "etcd is not {state} after {START_TIMEOUT:?}");
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     async fn is_settled(&self) -> bool {
-        if http::get(self.ports.metrics.number(), "/health", LOOK).await.is_err() {
+        if http::get(self.ports.metrics.number(), "/health", HEALTH_TIMEOUT).await.is_err() {
             return false;
         }
         let Version { major, minor, .. } = self.etcd().version;
         let settled = format!("etcd_cluster_version{{cluster_version=\"{major}.{minor}\"}}");
         let Ok(metrics) = self.try_metrics().await else { return false };
-        metrics.get(&settled) == 1.0 || self.etcd().version < SETTLES_AT_ONCE
+        metrics.get(&settled) == 1.0 || self.etcd().version < REPORTS_CLUSTER_VERSION_AT_ONCE
     }
 
     pub(crate) async fn enable_auth(&self) {
@@ -195,7 +195,7 @@ impl Server {
     /// # Panics
     /// If it cannot connect.
     pub async fn connect(&self, user: Option<(&str, &str)>) -> Client {
-        let mut options = ConnectOptions::new().with_connect_timeout(LOOK);
+        let mut options = ConnectOptions::new().with_connect_timeout(HEALTH_TIMEOUT);
         if let Some((name, password)) = user {
             options = options.with_user(name, password).with_auto_token_refresh(true);
         }
@@ -218,12 +218,12 @@ impl Server {
     }
 
     pub(crate) async fn try_metrics(&self) -> io::Result<Metrics> {
-        Ok(Metrics::parse(&http::get(self.ports.metrics.number(), "/metrics", LOOK).await?))
+        Ok(Metrics::parse(&http::get(self.ports.metrics.number(), "/metrics", HEALTH_TIMEOUT).await?))
     }
 
     /// Whether the server is healthy. A frozen server is not.
     pub async fn is_healthy(&self) -> bool {
-        http::get(self.ports.metrics.number(), "/health", LOOK).await.is_ok()
+        http::get(self.ports.metrics.number(), "/health", HEALTH_TIMEOUT).await.is_ok()
     }
 
     /// Sends SIGSTOP. The server keeps its connections and the kernel accepts new ones, but nothing is answered.
@@ -270,11 +270,11 @@ impl Server {
     }
 
     /// Whether the server can answer: it runs and is not frozen.
-    pub(crate) fn answers(&self) -> bool {
+    pub(crate) fn is_responsive(&self) -> bool {
         self.process.is_some() && !self.frozen.load(Relaxed)
     }
 
-    fn running(&self) -> &Tied {
+    fn running(&self) -> &ChildGuard {
         self.process.as_ref().expect("the server was killed")
     }
 

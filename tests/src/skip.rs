@@ -15,7 +15,7 @@ pub const ALL: &str = "GOCORE_ETCD_ALL";
 /// # Panics
 /// With `CI=true`, where every test must run.
 pub fn not_run(what: &str, why: &str) {
-    assert!(!is_ci(), "{what} was not run: {why}. With CI=true that is an error: bring what is missing.");
+    assert!(!is_ci(), "{what} was not run: {why}. With CI=true that is an error: install what is missing.");
     record(&format!("{what}: {why}"));
 }
 
@@ -40,7 +40,7 @@ pub fn is_left_to_ci(what: &str) -> bool {
 /// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the
 /// lease fixes. This is allowed in CI too.
 pub fn not_checked(what: &str, why: &str) {
-    record(&format!("{what}: run, not judged: {why}"));
+    record(&format!("{what}: run, not checked: {why}"));
 }
 
 /// Reports that `what` was not run because it needs something that not every machine has, such as the permission to

@@ -1,4 +1,4 @@
-//! Valid and invalid certificates for tests, as PEM text and as files.
+//! Valid and invalid certificates for tests, as PEM strings and as files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use tempfile::TempDir;
 /// The name in [`Pki::elsewhere`]. No server of the tests has it.
 pub const ELSEWHERE: &str = "etcd.elsewhere";
 
-/// A certificate and its key, each as text and as a file.
+/// A certificate and its key, each as a string and as a file.
 #[derive(Debug)]
 pub struct Identity {
     /// The certificate, PEM.

@@ -25,7 +25,7 @@ pub fn init() {
 /// Captures the log of the current thread until it is dropped. This includes the library's log if the test and all
 /// tasks of its clients run on one thread, as with `#[tokio::test]`. It is printed when the test panics.
 pub struct Log {
-    said: Said,
+    buffer: Buffer,
     _subscribed: DefaultGuard,
 }
 
@@ -41,19 +41,19 @@ impl Log {
     }
 
     fn with(filter: &str, spans: FmtSpan) -> Log {
-        let said = Said::default();
-        let writer = said.clone();
+        let buffer = Buffer::default();
+        let writer = buffer.clone();
         let subscriber = tracing_subscriber::fmt()
             .with_env_filter(EnvFilter::new(filter))
             .with_ansi(false)
             .with_span_events(spans)
             .with_writer(move || writer.clone());
-        Log { said, _subscribed: set_default(subscriber.finish()) }
+        Log { buffer, _subscribed: set_default(subscriber.finish()) }
     }
 
     /// The whole log so far.
     pub fn text(&self) -> String {
-        String::from_utf8_lossy(&self.said.0.lock().expect("not poisoned")).into_owned()
+        String::from_utf8_lossy(&self.buffer.0.lock().expect("not poisoned")).into_owned()
     }
 
     /// The lines that contain all of `words`.
@@ -80,9 +80,9 @@ impl Drop for Log {
 }
 
 #[derive(Clone, Default)]
-struct Said(Arc<Mutex<Vec<u8>>>);
+struct Buffer(Arc<Mutex<Vec<u8>>>);
 
-impl io::Write for Said {
+impl io::Write for Buffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.lock().expect("not poisoned").extend_from_slice(bytes);
         Ok(bytes.len())

@@ -54,7 +54,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         4 => cluster.slow(random::millis(5..300), duration),
         5 => cluster.reset(client, member),
         6 | 7 => {
-            // The requests are executed, but their answers are lost or late.
+            // The requests are executed, but their responses are lost or late.
             for member in 0..cluster.members() {
                 cluster.silence(client, member, Direction::ToClient, duration, random::happens(0.5));
             }

@@ -70,7 +70,7 @@ impl Path {
 
     /// Establishes a connection: the client's end and the member's end.
     pub(crate) async fn connect(self: &Arc<Self>) -> (End, End) {
-        // The request to connect and the answer.
+        // The request to connect and the response.
         for direction in [Direction::ToMember, Direction::ToClient] {
             tokio::time::sleep(random::millis(1..2) / 4).await;
             while let Some(end) = self.silent_until(direction) {

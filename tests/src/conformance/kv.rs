@@ -6,13 +6,13 @@ use etcd_client::{
 };
 use fastrand::Rng;
 
-use super::{Answers, shown};
+use super::{Responses, describe};
 
 const REQUESTS: u32 = 600;
-/// Few keys, so that requests meet.
+/// Few keys, so that requests use the same ones.
 const KEYS: [&str; 6] = ["a", "a/1", "a/2", "b", "b/1", "c"];
 
-pub(super) async fn ask(answers: &mut Answers, client: Client) {
+pub(super) async fn run(responses: &mut Responses, client: Client) {
     let mut random = Rng::with_seed(1);
     let mut kv = client.kv_client();
     let mut revision = kv.get("none", None).await.map_or(0, |got| got.header().map_or(0, |header| header.revision()));
@@ -22,28 +22,28 @@ pub(super) async fn ask(answers: &mut Answers, client: Client) {
             0..6 => {
                 let options = PutOptions::new().with_prev_key();
                 let put = kv.put(key, number.to_string(), Some(options)).await;
-                let put = put.map(|put| (put.header().map(|header| header.revision()), put.prev_key().map(shown)));
-                answers.add(&format!("{number} put {key}"), put);
+                let put = put.map(|put| (put.header().map(|header| header.revision()), put.prev_key().map(describe)));
+                responses.add(&format!("{number} put {key}"), put);
             }
             6..12 => {
                 let (words, options) = reading(&mut random, revision);
-                answers
+                responses
                     .add(&format!("{number} get {key}{words}"), kv.get(key, Some(options)).await.map(|got| read(&got)));
             }
             12 => {
                 let options = deleting(&mut random);
                 let deleted = kv.delete(key, Some(options)).await;
                 let deleted =
-                    deleted.map(|gone| (gone.deleted(), gone.prev_kvs().iter().map(shown).collect::<Vec<_>>()));
-                answers.add(&format!("{number} delete {key}"), deleted);
+                    deleted.map(|gone| (gone.deleted(), gone.prev_kvs().iter().map(describe).collect::<Vec<_>>()));
+                responses.add(&format!("{number} delete {key}"), deleted);
             }
             13 if number % 3 == 0 => {
                 let at = random.i64((revision - 20).max(1)..revision + 3);
-                answers.add(&format!("{number} compact {at}"), kv.compact(at, None).await.map(drop));
+                responses.add(&format!("{number} compact {at}"), kv.compact(at, None).await.map(drop));
             }
             _ => {
                 let txn = transaction(&mut random, revision, 2);
-                answers.add(&format!("{number} txn"), kv.txn(txn).await.map(|result| outcome(&result)));
+                responses.add(&format!("{number} txn"), kv.txn(txn).await.map(|result| outcome(&result)));
             }
         }
         if let Ok(now) = kv.get("none", None).await {
@@ -82,7 +82,7 @@ fn reading(random: &mut Rng, revision: i64) -> (String, GetOptions) {
 }
 
 fn read(got: &GetResponse) -> (Vec<String>, i64, bool) {
-    (got.kvs().iter().map(shown).collect(), got.count(), got.more())
+    (got.kvs().iter().map(describe).collect(), got.count(), got.more())
 }
 
 fn deleting(random: &mut Rng) -> DeleteOptions {
@@ -124,7 +124,7 @@ fn operation(random: &mut Rng, revision: i64, depth: u32) -> TxnOp {
 
 fn outcome(result: &TxnResponse) -> (bool, Vec<String>) {
     let operations = result.op_responses().into_iter().map(|operation| match operation {
-        TxnOpResponse::Put(put) => format!("put {:?}", put.prev_key().map(shown)),
+        TxnOpResponse::Put(put) => format!("put {:?}", put.prev_key().map(describe)),
         TxnOpResponse::Get(got) => format!("{:?}", read(&got)),
         TxnOpResponse::Delete(gone) => format!("{} deleted", gone.deleted()),
         TxnOpResponse::Txn(inner) => format!("{:?}", outcome(&inner)),

@@ -70,7 +70,7 @@ impl Pump<'_, '_> {
         let mut buffer = vec![0; CHUNK];
         let mut ended = false;
         while !(ended && self.queue.chunks.is_empty()) {
-            let open = self.lets()?;
+            let open = self.allows()?;
             tokio::select! {
                 _ = self.gate.changed() => {}
                 ready = from.readable(), if open && !ended && self.queue.bytes < IN_FLIGHT => {
@@ -91,19 +91,19 @@ impl Pump<'_, '_> {
         to.shutdown().await
     }
 
-    fn lets(&mut self) -> io::Result<bool> {
+    fn allows(&mut self) -> io::Result<bool> {
         let gate = self.gate.borrow_and_update();
         if gate.cuts(self.epoch) {
             return Err(io::ErrorKind::ConnectionReset.into());
         }
-        Ok(gate.lets(self.direction, self.source))
+        Ok(gate.allows(self.direction, self.source))
     }
 
     /// Forwards the bytes that are due. Holds the gate's lock meanwhile, so that nothing is forwarded after a change of
     /// mode has returned.
     fn forward(&mut self, to: &OwnedWriteHalf) -> io::Result<()> {
         let gate = self.gate.borrow();
-        if gate.cuts(self.epoch) || !gate.lets(self.direction, self.source) {
+        if gate.cuts(self.epoch) || !gate.allows(self.direction, self.source) {
             return Ok(());
         }
         while let Some(chunk) = self.queue.ready() {

@@ -80,8 +80,8 @@ impl Auth {
         auth.user_add("root", self.root_password.as_str(), None).await?;
         auth.user_grant_role("root", "root").await?;
         auth.role_add(self.user.as_str()).await?;
-        let rights = Permission::read_write(self.prefix.as_str()).with_prefix();
-        auth.role_grant_permission(self.user.as_str(), rights).await?;
+        let permission = Permission::read_write(self.prefix.as_str()).with_prefix();
+        auth.role_grant_permission(self.user.as_str(), permission).await?;
         auth.user_add(self.user.as_str(), self.password.as_str(), None).await?;
         auth.user_grant_role(self.user.as_str(), self.user.as_str()).await?;
         auth.auth_enable().await?;

@@ -42,7 +42,7 @@ impl Server {
     pub fn reset_as_new_cluster(&mut self) {
         self.empty();
         // The cluster id depends on this token.
-        self.options.flags.push("--initial-cluster-token=anew".to_owned());
+        self.options.flags.push("--initial-cluster-token=new".to_owned());
     }
 
     fn empty(&mut self) {

@@ -1,10 +1,11 @@
-//! Members that clients must not use: a learner, which refuses most requests, and one that has left for its own cluster.
+//! Members that clients must not use: a learner, which refuses most requests, and one that has left for its own
+//! cluster.
 
 use std::sync::Arc;
 
 use etcd_client::MemberAddOptions;
 
-use super::{Membership, Ports, START, Server};
+use super::{Membership, Ports, START_TIMEOUT, Server};
 use crate::eventually;
 
 impl Server {
@@ -20,7 +21,7 @@ impl Server {
             let learner = Some(MemberAddOptions::new().with_is_learner());
             client.cluster_client().member_add([format!("http://{peer_address}")], learner).await.ok()
         };
-        eventually(START, "the learner is added", add).await;
+        eventually(START_TIMEOUT, "the learner is added", add).await;
         let initial_cluster = format!("{},learner=http://{peer_address}", self.membership.initial_cluster);
         let membership = Membership {
             name: "learner".into(),

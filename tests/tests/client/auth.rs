@@ -9,15 +9,15 @@ use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{SOON, as_user, client_of_user, connected};
 
-const LIFE: Duration = Duration::from_secs(2);
+const TOKEN_TTL: Duration = Duration::from_secs(2);
 /// When a token has expired for certain.
 const EXPIRED: Duration = Duration::from_secs(4);
 const TTL: Duration = Duration::from_secs(5);
 
 #[tokio::test]
-async fn when_tokens_expire_nothing_fails_and_all_calls_of_a_client_need_one_new_token() {
+async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     const TASKS: usize = 32;
-    let server = Server::start(ServerOptions::new().auth(Auth::jwt(LIFE))).await;
+    let server = Server::start(ServerOptions::new().auth(Auth::jwt(TOKEN_TTL))).await;
     let (client, closing) = (client_of_user(&server).await, client_of_user(&server).await);
     // The renewals of a lock may get a new token earlier.
     let idle = client_of_user(&server).await;
@@ -55,7 +55,7 @@ async fn when_tokens_expire_nothing_fails_and_all_calls_of_a_client_need_one_new
 
 #[tokio::test]
 async fn neither_password_nor_token_is_ever_logged() {
-    let server = Server::start(ServerOptions::new().auth(Auth::jwt(LIFE))).await;
+    let server = Server::start(ServerOptions::new().auth(Auth::jwt(TOKEN_TTL))).await;
     let auth = server.auth().expect("authentication is on");
     let log = Log::capture("gocore_etcd_core=trace,etcd_client=trace");
     let client = client_of_user(&server).await;

@@ -83,7 +83,7 @@ async fn connections_that_reach_a_learner_are_replaced() {
 }
 
 #[tokio::test]
-async fn a_read_succeeds_although_several_connections_in_a_row_reach_nobody() {
+async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member() {
     let server = Server::plain().await;
     let frozen = Proxy::start(server.address());
     let members = [vec![frozen.address(); 2], vec![server.address(); 20]].concat();

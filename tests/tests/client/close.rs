@@ -60,17 +60,17 @@ async fn close_is_idempotent_for_every_clone_and_every_call_afterwards_is_closed
 }
 
 #[tokio::test]
-async fn calls_under_way_end_as_closed_and_say_whether_they_may_have_been_applied() {
+async fn calls_in_flight_fail_with_closed_and_report_whether_they_may_have_been_applied() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let kv = client.kv();
     kv.put("/k", "before").await.expect("put");
     server.freeze();
-    let began = Instant::now();
+    let start_time = Instant::now();
     // Polled in this order, so that both calls are in flight when the client is closed.
     let (get, put, closed) = tokio::join!(biased; kv.get("/k"), kv.put("/k", "during"), client.close());
-    closed.expect("there was nothing to give back");
-    assert!(began.elapsed() < Duration::from_secs(5), "they wait for no deadline: {:?}", began.elapsed());
+    closed.expect("there was nothing to release");
+    assert!(start_time.elapsed() < Duration::from_secs(5), "they wait for no deadline: {:?}", start_time.elapsed());
     let (get, put) = (get.expect_err("closed"), put.expect_err("closed"));
     assert_eq!((get.kind(), get.maybe_applied()), (ErrorKind::Closed, false), "{get}");
     assert_eq!((put.kind(), put.maybe_applied()), (ErrorKind::Closed, true), "{put}");
@@ -121,45 +121,45 @@ async fn a_client_that_is_closed_or_dropped_closes_its_connections() {
     drop(lock);
     eventually(SOON, "dropped alone", gone).await;
     let other = client_of(&server).await;
-    let lock = timeout(SOON, other.lock("k", TTL)).await.expect("it was given back").expect("lock");
+    let lock = timeout(SOON, other.lock("k", TTL)).await.expect("it was released").expect("lock");
     lock.unlock().await.expect("unlock");
 }
 
 #[tokio::test]
-async fn close_returns_at_once_if_nothing_can_be_left_in_an_etcd_that_is_away() {
+async fn close_returns_at_once_while_etcd_is_unavailable_if_there_is_nothing_to_release() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
     proxy.cut();
     // The read notices that the connection is gone. No later request can be sent, so none can leave a lease.
-    ours.kv().with_timeout(Duration::from_millis(300)).get("/k").await.expect_err("etcd is away");
+    ours.kv().with_timeout(Duration::from_millis(300)).get("/k").await.expect_err("etcd is unavailable");
     let instance = Descriptor::new("search", "1", "10.0.0.7:9200");
     let options = RegisterOptions { timeout: Some(Duration::from_millis(300)), ..RegisterOptions::default() };
     let (registered, locked) = tokio::join!(
         ours.register_with(instance, TTL, options),
         timeout(Duration::from_millis(300), ours.lock("k", TTL))
     );
-    let error = registered.expect_err("etcd is away");
+    let error = registered.expect_err("etcd is unavailable");
     assert!(!error.maybe_applied(), "it was never sent: {error}");
-    assert!(error.to_string().contains("refused"), "it says why: {error}");
-    assert!(locked.is_err(), "etcd is away");
-    let began = Instant::now();
+    assert!(error.to_string().contains("refused"), "it names the cause: {error}");
+    assert!(locked.is_err(), "etcd is unavailable");
+    let start_time = Instant::now();
     ours.close().await.expect("there is nothing to release");
-    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+    assert!(start_time.elapsed() < Duration::from_secs(2), "{:?}", start_time.elapsed());
 }
 
 #[tokio::test]
-async fn close_within_a_limit_returns_by_then_although_etcd_is_away() {
+async fn close_within_keeps_its_timeout_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     let ours = client_of(&server).await;
     let (lock, lease) = (ours.lock("k", TTL).await.expect("lock"), ours.lease(TTL).await.expect("lease"));
     server.freeze();
-    let began = Instant::now();
+    let start_time = Instant::now();
     let error = ours.close_within(Duration::from_millis(1500)).await.expect_err("nothing could be released");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
-    assert!(began.elapsed() < Duration::from_secs(4), "{:?}", began.elapsed());
+    assert!(start_time.elapsed() < Duration::from_secs(4), "{:?}", start_time.elapsed());
     assert!(!lock.is_held());
-    let released = timeout(SOON, lease.release()).await.expect("nobody tries for ever");
+    let released = timeout(SOON, lease.release()).await.expect("no task retries forever");
     assert_eq!(released.expect_err("it was not revoked").kind(), ErrorKind::DeadlineExceeded);
     server.thaw();
 }

@@ -108,7 +108,7 @@ async fn a_replaced_cluster_is_followed_after_what_was_held_is_lost() {
 }
 
 #[tokio::test]
-async fn behind_one_address_no_write_and_no_change_is_of_a_stray_member() {
+async fn behind_one_address_a_stray_member_gets_no_write_and_delivers_no_event() {
     let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
     let revision = ours.client().await.put("/k", "ours", None).await.expect("put").header().expect("header").revision();
     stray.client().await.put("/k", "stray", None).await.expect("put");

@@ -10,18 +10,18 @@ use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 use crate::fixtures::{SOON, client, connected, refused, refused_as};
 
 const TTL: Duration = Duration::from_secs(10);
-const DIAL: Duration = Duration::from_secs(1);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(1);
 /// How much later than the dial timeout a call may end on a busy machine.
 const SLACK: Duration = Duration::from_secs(2);
 
 /// An address on which no process listens.
-fn nobody() -> String {
+fn unused_address() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     listener.local_addr().expect("its address").to_string()
 }
 
 /// The address of a server that speaks an old version of HTTP.
-fn no_etcd() -> String {
+fn http1_server() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("its address").to_string();
     std::thread::spawn(move || {
@@ -39,7 +39,7 @@ async fn closed(proxy: &Proxy) {
 }
 
 #[tokio::test]
-async fn who_is_not_known_is_unauthenticated_and_leaves_no_connection_and_no_password_behind() {
+async fn an_unknown_user_is_unauthenticated_and_leaks_no_connection_or_password() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let (auth, proxy) = (server.auth().expect("authentication is on"), Proxy::start(server.address()));
     let config = || ClientConfig::new([proxy.endpoint()]);
@@ -64,30 +64,33 @@ async fn credentials_on_a_server_without_authentication_connect_with_a_warning_a
 }
 
 #[tokio::test]
-async fn where_no_etcd_answers_it_is_unavailable_within_the_dial_timeout_with_the_endpoint_and_the_cause() {
+async fn without_etcd_connect_is_unavailable_within_the_dial_timeout_and_names_endpoint_and_cause() {
     let server = Server::plain().await;
     let swallows = Proxy::start(server.address());
     swallows.black_hole();
     // The kernel accepts connections for a frozen process, but nothing is sent.
     server.freeze();
-    for (endpoint, cause) in
-        [(nobody(), "Connection refused"), (no_etcd(), ""), (swallows.endpoint(), ""), (server.endpoint(), "")]
-    {
-        let (error, took) = refused(ClientConfig::new([endpoint.as_str()]).dial_timeout(DIAL)).await;
+    for (endpoint, cause) in [
+        (unused_address(), "Connection refused"),
+        (http1_server(), ""),
+        (swallows.endpoint(), ""),
+        (server.endpoint(), ""),
+    ] {
+        let (error, took) = refused(ClientConfig::new([endpoint.as_str()]).dial_timeout(DIAL_TIMEOUT)).await;
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
         assert!(error.is_retryable() && !error.maybe_applied(), "{error}");
         assert!(error.to_string().contains(&endpoint) && error.to_string().contains(cause), "{error}");
-        assert!(took < DIAL + SLACK, "{took:?}");
+        assert!(took < DIAL_TIMEOUT + SLACK, "{took:?}");
     }
     server.thaw();
 }
 
 #[tokio::test]
-async fn of_three_endpoints_one_that_lives_is_enough() {
+async fn one_working_endpoint_of_three_is_enough() {
     let server = Server::plain().await;
     let swallows = Proxy::start(server.address());
     swallows.black_hole();
-    let mut endpoints = [nobody(), swallows.endpoint(), server.address().to_string()];
+    let mut endpoints = [unused_address(), swallows.endpoint(), server.address().to_string()];
     for _ in 0..3 {
         endpoints.rotate_left(1);
         let client = client(endpoints.clone()).await;

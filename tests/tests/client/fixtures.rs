@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::time::{Duration, Instant};
 
@@ -13,10 +13,10 @@ pub(crate) async fn connected(config: ClientConfig) -> Client {
 
 /// Expects that connecting fails. Returns the error and how long it took.
 pub(crate) async fn refused(config: ClientConfig) -> (Error, Duration) {
-    let began = Instant::now();
+    let start_time = Instant::now();
     let error = Client::connect(config).await.expect_err("must not connect");
     println!("{error}");
-    (error, began.elapsed())
+    (error, start_time.elapsed())
 }
 
 /// Expects that connecting fails with this kind, and with all of `words` in the message.

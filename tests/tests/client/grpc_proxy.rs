@@ -1,4 +1,4 @@
-//! Clients behind etcd's gRPC proxy, which assigns its own watch ids and omits the cluster id from some answers.
+//! Clients behind etcd's gRPC proxy, which assigns its own watch ids and omits the cluster id from some responses.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ const TTL: Duration = Duration::from_secs(10);
 /// The key of the next change.
 async fn changed(watch: &mut KvWatch) -> String {
     loop {
-        match timeout(SOON, watch.next()).await.expect("a change is told").expect("open") {
+        match timeout(SOON, watch.next()).await.expect("a change is reported").expect("open") {
             WatchUpdate::Changes { changes, .. } => match &changes[..] {
                 [Change::Put(kv)] => return String::from_utf8_lossy(&kv.key).into_owned(),
                 other => panic!("{other:?}"),
@@ -30,7 +30,7 @@ async fn changed(watch: &mut KvWatch) -> String {
 
 /// The proxy answers the creation of a watch on a range that it already watches before earlier ones.
 #[tokio::test]
-async fn watches_that_begin_together_get_their_own_changes_and_end_no_other() {
+async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other() {
     let server = Server::plain().await;
     let proxy = GrpcProxy::start(&server).await;
     let (ours, other) = (client([proxy.endpoint()]).await, client([proxy.endpoint()]).await);
@@ -60,7 +60,7 @@ async fn watches_that_begin_together_get_their_own_changes_and_end_no_other() {
 
 /// The proxy watches with the token of its first client, and does not answer a creation that etcd refuses.
 #[tokio::test]
-async fn a_watch_that_the_proxy_never_creates_says_so_and_still_reports_changes() {
+async fn a_watch_that_the_proxy_never_creates_reports_that_and_still_delivers_changes() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(2)))).await;
     let proxy = GrpcProxy::start(&server).await;
     let user = async || connected(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
@@ -74,9 +74,9 @@ async fn a_watch_that_the_proxy_never_creates_says_so_and_still_reports_changes(
     let mut watch = ours.kv().watch(ours.key(["flag"])).expect("watch");
     assert!(matches!(watch.next().await, Ok(WatchUpdate::Snapshot { kvs, .. }) if kvs.is_empty()));
     direct.kv().put(direct.key(["flag"]), "on").await.expect("put");
-    let told = timeout(SOON, watch.next()).await.expect("told").expect("open");
-    assert_eq!(told, WatchUpdate::Connected(false));
-    match timeout(SOON, watch.next()).await.expect("told").expect("open") {
+    let reported = timeout(SOON, watch.next()).await.expect("in time").expect("open");
+    assert_eq!(reported, WatchUpdate::Connected(false));
+    match timeout(SOON, watch.next()).await.expect("in time").expect("open") {
         WatchUpdate::Snapshot { kvs, .. } => assert_eq!(kvs.first().map(|kv| kv.value.as_slice()), Some(&b"on"[..])),
         other => panic!("{other:?}"),
     }
@@ -90,7 +90,7 @@ async fn locks_and_leaderships_are_handed_over_and_observed() {
     let (lock, kept) = (a.lock("k", TTL).await.expect("lock"), b.lock("other", TTL).await.expect("lock"));
     let mut observation = b.observe("e").expect("observe");
     let mut leader = async || {
-        let next = timeout(SOON, observation.next()).await.expect("told").expect("open");
+        let next = timeout(SOON, observation.next()).await.expect("in time").expect("open");
         next.map(|leader| leader.identity)
     };
     assert_eq!(leader().await, None);
@@ -116,7 +116,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
     let proxy = GrpcProxy::start(&server).await;
     let (ours, other) = (client([proxy.endpoint()]).await, client([proxy.endpoint()]).await);
     let mut watch = other.watch_service("api").expect("watch");
-    let mut event = async || timeout(SOON, watch.next()).await.expect("told").expect("open").kind;
+    let mut event = async || timeout(SOON, watch.next()).await.expect("in time").expect("open").kind;
     let instance = ours.register(Descriptor::new("api", "1", "h:1"), TTL).await.expect("register");
     assert_eq!(event().await, ServiceEventKind::Added);
     assert_eq!(other.discover("api").await.expect("discover").instances, [instance.info()]);
@@ -128,7 +128,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
     save(r#"{"port":1}"#).await;
     let mut changes = other.config_source("api").expect("source").watch().expect("watch");
     let mut current = async || {
-        let change = timeout(SOON, changes.next()).await.expect("told").expect("open");
+        let change = timeout(SOON, changes.next()).await.expect("in time").expect("open");
         change.document.expect("it is stored").to_json()
     };
     assert_eq!(current().await, r#"{"port":1}"#);
@@ -191,8 +191,8 @@ async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_fe
     let lock = ours.lock("k", Duration::from_secs(12)).await.expect("lock");
     let mut watch = ours.kv().watch("/idle").expect("watch");
     while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
-    let told = timeout(Duration::from_secs(28), watch.next()).await;
-    assert!(told.is_err(), "{told:?}");
+    let reported = timeout(Duration::from_secs(28), watch.next()).await;
+    assert!(reported.is_err(), "{reported:?}");
     assert!(lock.is_held());
     assert!(!log.text().contains("suspect"), "{}", log.text());
 }

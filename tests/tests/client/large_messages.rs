@@ -1,4 +1,4 @@
-//! Large messages, and streams that nobody reads, delay neither keep-alives nor other calls.
+//! Large messages, and streams that are not read, delay neither keep-alives nor other calls.
 
 use std::time::{Duration, Instant};
 
@@ -28,12 +28,12 @@ async fn a_put_beyond_the_servers_limit_is_resource_exhausted_and_not_applied() 
         assert_eq!(error.kind(), ErrorKind::ResourceExhausted, "{megabytes} MB: {error}");
         assert!(!error.maybe_applied() && !error.is_retryable(), "{megabytes} MB: {error}");
         assert_eq!(error.key(), Some("/k"));
-        assert_eq!(client.kv().get("/k").await.expect("the connection goes on"), None);
+        assert_eq!(client.kv().get("/k").await.expect("the connection continues"), None);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lock_of_2_s_stays_held_while_large_answers_are_read_and_large_events_are_not() {
+async fn a_lock_of_2_s_stays_held_while_large_responses_are_read_and_large_events_are_not() {
     let server = Server::plain().await;
     let (client, writer) = (client_of(&server).await, client_of(&server).await);
     let lock = client.lock("k", TTL).await.expect("lock");
@@ -44,8 +44,8 @@ async fn a_lock_of_2_s_stays_held_while_large_answers_are_read_and_large_events_
         unread.push(client.raw().watch_client().watch("/big/", Some(options)).await.expect("raw watch"));
     }
     with_big_values(&writer).await;
-    let began = Instant::now();
-    while began.elapsed() < TTL * 2 {
+    let start_time = Instant::now();
+    while start_time.elapsed() < TTL * 2 {
         let kv = client.kv();
         let read = async || kv.list(Range::prefix("/big/")).await.expect("8 MB").kvs;
         let (one, other, written) = tokio::join!(read(), read(), kv.put("/k", "v"));
@@ -53,7 +53,7 @@ async fn a_lock_of_2_s_stays_held_while_large_answers_are_read_and_large_events_
         for kvs in [one, other] {
             assert!(kvs.len() == 8 && kvs.iter().all(|kv| kv.value.len() == MEGABYTE));
         }
-        assert!(lock.is_held(), "lost after {:?}", began.elapsed());
+        assert!(lock.is_held(), "lost after {:?}", start_time.elapsed());
     }
     drop(unread);
     // A delete by an operator is noticed once the streams are read again or dropped.

@@ -8,17 +8,17 @@ use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions};
 use crate::fixtures::{SOON, as_user, connected, refused_as};
 
 #[tokio::test]
-async fn a_lazy_client_is_there_before_etcd_and_works_once_etcd_is() {
+async fn a_lazy_client_starts_before_etcd_and_works_once_etcd_is_available() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let proxy = Proxy::start(server.address());
     proxy.refuse();
     let log = Log::capture("gocore_etcd_core=info");
     let limit = Duration::from_secs(3);
     let config = as_user([proxy.endpoint()], server.auth().expect("authentication is on"));
-    let began = Instant::now();
+    let start_time = Instant::now();
     let client = connected(config.lazy(true).request_timeout(limit).dial_timeout(limit)).await;
-    assert!(began.elapsed() < limit, "{:?}", began.elapsed());
-    let error = client.kv().get("/k").await.expect_err("nobody is there");
+    assert!(start_time.elapsed() < limit, "{:?}", start_time.elapsed());
+    let error = client.kv().get("/k").await.expect_err("etcd is unavailable");
     assert!(error.is_retryable(), "{error}");
     log.until(SOON, &["WARN", "not connected yet"]).await;
     proxy.pass();
@@ -28,19 +28,19 @@ async fn a_lazy_client_is_there_before_etcd_and_works_once_etcd_is() {
 }
 
 #[tokio::test]
-async fn a_lazy_client_closes_at_once_while_etcd_is_away() {
+async fn a_lazy_client_closes_at_once_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     proxy.black_hole();
     let client = connected(ClientConfig::new([proxy.endpoint()]).lazy(true)).await;
-    let began = Instant::now();
-    client.close().await.expect("there is nothing to give back");
-    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+    let start_time = Instant::now();
+    client.close().await.expect("there is nothing to release");
+    assert!(start_time.elapsed() < Duration::from_secs(2), "{:?}", start_time.elapsed());
     assert_eq!(client.kv().get("/k").await.expect_err("closed").kind(), ErrorKind::Closed);
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_lazy_configuration_is_said_at_once_and_a_wrong_password_by_the_calls() {
+async fn a_lazy_client_reports_an_invalid_configuration_at_once_and_a_wrong_password_in_calls() {
     refused_as(ErrorKind::InvalidArgument, ClientConfig::new(["nowhere"]).lazy(true), &["port is missing"]).await;
     let no_file = TlsConfig::new().ca(std::path::Path::new("/nowhere/ca.pem"));
     let config = ClientConfig::new(["localhost:1"]).tls(no_file).lazy(true);

@@ -10,7 +10,7 @@ use crate::fixtures::{SOON, client, client_of};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The value of every key. It must never be logged.
-const SECRET: &str = "a value is nobody's business";
+const SECRET: &str = "a confidential value";
 
 /// Puts at least `keys` keys below a prefix, 100 in each revision.
 async fn put_all(client: &Client, prefix: &str, keys: usize) {
@@ -38,7 +38,7 @@ async fn until_revision(watch: &mut KvWatch, wanted: i64) {
 }
 
 #[tokio::test]
-async fn each_turn_of_events_is_logged_once_and_no_line_is_an_event_or_a_value() {
+async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let log = Log::capture("gocore_etcd_core=debug");
@@ -99,7 +99,7 @@ async fn each_turn_of_events_is_logged_once_and_no_line_is_an_event_or_a_value()
     assert_eq!(
         log.lines(&["session was lost", "users=1"]).len(),
         1,
-        "neither the lock that was given back nor closing is a loss"
+        "neither the lock that was released nor closing is a loss"
     );
     assert!(text.lines().count() < 200, "of 6,000 changes");
 }

@@ -1,5 +1,5 @@
-//! The promises of the client, tested with a real etcd: connecting, failures, tokens, members and large messages. Each
-//! file contains one group of promises.
+//! The guarantees of the client, tested with a real etcd: connecting, failures, tokens, members and large messages.
+//! Each file contains one group of guarantees.
 
 mod auth;
 mod balancers;

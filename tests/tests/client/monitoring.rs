@@ -9,15 +9,16 @@ use crate::fixtures::client_of;
 
 const TTL: Duration = Duration::from_secs(4);
 
-/// The value of a series, with its labels as in the text. Panics if it does not exist: Prometheus would miss its first increase.
-fn figure(client: &Client, name: &str) -> f64 {
+/// The value of a series, with its labels as in the text. Panics if it does not exist: Prometheus would miss its first
+/// increase.
+fn metric(client: &Client, name: &str) -> f64 {
     let text = client.metrics();
     let value = text.lines().find_map(|line| line.strip_prefix("gocore_etcd_")?.strip_prefix(name)?.strip_prefix(' '));
     value.unwrap_or_else(|| panic!("{name} is missing in\n{text}")).parse().expect("a number")
 }
 
 async fn until_above(client: &Client, name: &str, value: f64) {
-    eventually(TTL * 5, name, async || (figure(client, name) > value).then_some(())).await;
+    eventually(TTL * 5, name, async || (metric(client, name) > value).then_some(())).await;
 }
 
 fn states(held: &[HoldingStatus]) -> Vec<(&str, &str)> {
@@ -25,7 +26,7 @@ fn states(held: &[HoldingStatus]) -> Vec<(&str, &str)> {
 }
 
 #[tokio::test]
-async fn a_client_tells_its_state_and_counts_what_happens() {
+async fn a_client_reports_its_status_and_metrics() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let lock = client.lock("jobs", TTL).await.expect("lock");
@@ -46,30 +47,30 @@ async fn a_client_tells_its_state_and_counts_what_happens() {
     assert_eq!(states(&status.instances), [(instance.key(), "registered")]);
     assert_eq!(states(&status.leases), [(&*format!("{:x}", lease.id()), "held")]);
     assert_eq!(states(&status.watches), [("/go-core/services/api/", "current"), ("/news", "current")]);
-    assert_eq!(figure(&client, r#"held{kind="lock"}"#), 1.0);
-    assert_eq!(figure(&client, r#"request_duration_seconds_count{operation="lock.acquire",result="ok"}"#), 1.0);
+    assert_eq!(metric(&client, r#"held{kind="lock"}"#), 1.0);
+    assert_eq!(metric(&client, r#"request_duration_seconds_count{operation="lock.acquire",result="ok"}"#), 1.0);
 
     // The watch has received a change, and the program has not taken it.
     client.kv().put("/news", "1").await.expect("put");
     until_above(&client, "watch_events_waiting", 0.0).await;
     watch.next().await.expect("the change");
-    assert_eq!(figure(&client, "watch_events_waiting"), 0.0);
+    assert_eq!(metric(&client, "watch_events_waiting"), 0.0);
 
     // An operator deletes the instance and the lock.
-    assert_eq!(figure(&client, r#"losses_total{kind="lock",reason="deleted"}"#), 0.0);
+    assert_eq!(metric(&client, r#"losses_total{kind="lock",reason="deleted"}"#), 0.0);
     etcd.kv_client().delete(instance.key(), None).await.expect("delete");
     until_above(&client, "instances_registered_again_total", 0.0).await;
     let all = etcd_client::DeleteOptions::new().with_prefix();
     etcd.kv_client().delete(lock.key(), Some(all)).await.expect("delete");
     until_above(&client, r#"losses_total{kind="lock",reason="deleted"}"#, 0.0).await;
     assert_eq!(states(&client.status().locks), [(lock.key(), "lost")]);
-    assert_eq!(figure(&client, r#"held{kind="lock"}"#), 0.0);
+    assert_eq!(metric(&client, r#"held{kind="lock"}"#), 0.0);
 
     // etcd does not answer for longer than the TTL.
     server.freeze();
     let error = client.kv().with_timeout(TTL).get("/news").await.expect_err("etcd is frozen");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
-    for figure in [
+    for metric in [
         "late_renewals_total",
         r#"losses_total{kind="leadership",reason="expired"}"#,
         r#"losses_total{kind="lease",reason="expired"}"#,
@@ -77,7 +78,7 @@ async fn a_client_tells_its_state_and_counts_what_happens() {
         &format!(r#"endpoint_changes_total{{endpoint="{}",state="down"}}"#, server.endpoint()),
         r#"age_seconds{key="/go-core/services/api/"}"#,
     ] {
-        until_above(&client, figure, 0.0).await;
+        until_above(&client, metric, 0.0).await;
     }
     let status = client.status();
     assert!(!status.connected && status.last_error.is_some(), "{status:?}");
@@ -97,7 +98,7 @@ async fn a_client_tells_its_state_and_counts_what_happens() {
     };
     eventually(TTL, "nothing is listed any more", nothing).await;
     client.close().await.expect("close");
-    assert_eq!(figure(&client, "connected"), 0.0);
+    assert_eq!(metric(&client, "connected"), 0.0);
 }
 
 #[tokio::test]

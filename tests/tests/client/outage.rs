@@ -11,7 +11,7 @@ use tokio::time::interval;
 use crate::fixtures::{SOON, client, refused};
 
 /// A read and a write begin at this interval, even if others are in flight.
-const PACE: Duration = Duration::from_millis(75);
+const INTERVAL: Duration = Duration::from_millis(75);
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
@@ -22,7 +22,7 @@ enum Fault {
 }
 
 impl Fault {
-    fn strike(self, cluster: &mut Cluster, victim: usize) {
+    fn inject(self, cluster: &mut Cluster, victim: usize) {
         match self {
             Fault::Kill => {
                 // Refuse connections, as a machine does when the process has died. The proxy would still accept them.
@@ -49,7 +49,7 @@ impl Fault {
 
 /// Reads and writes until `end`. No read may fail. Returns the errors of the writes.
 async fn calls_until(client: &Client, end: impl Future<Output = ()>) -> Vec<Error> {
-    let (mut calls, mut pace, mut end) = (JoinSet::new(), interval(PACE), Box::pin(end));
+    let (mut calls, mut pace, mut end) = (JoinSet::new(), interval(INTERVAL), Box::pin(end));
     loop {
         tokio::select! {
             () = &mut end => break,
@@ -72,7 +72,7 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
     for (fault, leads) in [(Fault::Kill, false), (Fault::Freeze, true), (Fault::BlackHole, false)] {
         let victim = if leads { cluster.leader().await } else { cluster.follower().await };
         let failed = calls_until(&ours, async {
-            fault.strike(&mut cluster, victim);
+            fault.inject(&mut cluster, victim);
             let kv = ours.kv().with_timeout(Duration::from_secs(1));
             // The calls go to all members in turn that are in use.
             let others = async || {
@@ -101,12 +101,12 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
 
 #[tokio::test]
 async fn without_a_quorum_calls_end_at_their_deadline_and_a_serializable_read_is_answered() {
-    const LIMIT: Duration = Duration::from_secs(2);
+    const TIMEOUT: Duration = Duration::from_secs(2);
     /// How much later than its deadline a call may end on a busy machine.
     const SLACK: Duration = Duration::from_secs(2);
     let cluster = Cluster::start(3).await;
     let ours = client(cluster.endpoints()).await;
-    let kv = ours.kv().with_timeout(LIMIT);
+    let kv = ours.kv().with_timeout(TIMEOUT);
     let revision = kv.put("/k", "before").await.expect("put");
     let left = cluster.follower().await;
     let applied =
@@ -114,16 +114,16 @@ async fn without_a_quorum_calls_end_at_their_deadline_and_a_serializable_read_is
     eventually(SOON, "this member has the write", applied).await;
     let others = [(left + 1) % 3, (left + 2) % 3];
     others.iter().for_each(|member| cluster.freeze(*member));
-    let began = Instant::now();
-    let config = ClientConfig::new(cluster.endpoints()).dial_timeout(LIMIT);
+    let start_time = Instant::now();
+    let config = ClientConfig::new(cluster.endpoints()).dial_timeout(TIMEOUT);
     let (get, put, (connecting, _)) = tokio::join!(kv.get("/k"), kv.put("/k", "during"), refused(config));
-    let took = began.elapsed();
+    let took = start_time.elapsed();
     for error in [get.expect_err("no quorum"), put.expect_err("no quorum"), connecting] {
         let kind = error.kind();
         assert!(matches!(kind, ErrorKind::DeadlineExceeded | ErrorKind::Unavailable), "{error}");
         assert!(error.is_retryable(), "{error}");
     }
-    assert!(took < LIMIT + SLACK, "{took:?}");
+    assert!(took < TIMEOUT + SLACK, "{took:?}");
     let read = ours.kv().list(Range::key("/k").serializable()).await.expect("from the member's own data");
     assert_eq!((read.revision, &*read.kvs[0].value), (revision, &b"before"[..]));
 

@@ -16,13 +16,14 @@ async fn works(client: &Client, key: &str) {
     kv.put(key, "v", None).await.expect("raw put");
     let got = kv.get(key, None).await.expect("raw get");
     assert_eq!(got.kvs().first().expect("there").value(), b"v");
-    assert_eq!(client.kv().get(key).await.expect("get").expect("there").value, b"v", "one store, two doors");
+    assert_eq!(client.kv().get(key).await.expect("get").expect("there").value, b"v", "both clients use the same store");
     let lease = raw.lease_client().grant(60, None).await.expect("raw grant").id();
     raw.lease_client().revoke(lease).await.expect("raw revoke");
     let mut watch = raw.watch_client().watch(key, None).await.expect("raw watch");
     assert_eq!(kv.delete(key, None).await.expect("raw delete").deleted(), 1);
     loop {
-        let message = timeout(SOON, watch.message()).await.expect("in time").expect("no error").expect("goes on");
+        let message =
+            timeout(SOON, watch.message()).await.expect("in time").expect("no error").expect("the stream continues");
         if message.events().iter().any(|event| event.event_type() == EventType::Delete) {
             return;
         }
@@ -38,7 +39,7 @@ async fn raw_works_as_the_same_user_and_gets_a_new_token_when_its_own_has_expire
         let client = connected(tls.into_iter().fold(config, ClientConfig::tls)).await;
         let mut kv = client.raw().kv_client();
         kv.get("/go-core/k", None).await.expect("with the first token");
-        // Nothing shows when a token ends: only time ends it.
+        // No event shows when a token expires.
         tokio::time::sleep(2 * life).await;
         eventually(SOON, "a new token", async || kv.get("/go-core/k", None).await.ok()).await;
         works(&client, "/go-core/k").await;
@@ -52,7 +53,7 @@ async fn raw_works_as_the_same_user_and_gets_a_new_token_when_its_own_has_expire
 }
 
 #[tokio::test]
-async fn raw_goes_to_the_members_that_live_and_is_never_refused_by_one_that_is_gone() {
+async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
     let cluster = Cluster::start(3).await;
     let client = client(cluster.endpoints()).await;
     let puts = async || cluster.server(0).metrics().await.requests_of("Put");

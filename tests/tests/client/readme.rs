@@ -25,6 +25,6 @@ async fn the_readmes_program_locks_registers_and_saves() {
     for key in ["locks", "services"] {
         let all = etcd_client::GetOptions::new().with_prefix();
         let left = etcd.kv_client().get(format!("/apps/billing/{key}/"), Some(all)).await.expect("get");
-        assert_eq!(left.count(), 0, "{key}: it has given everything back");
+        assert_eq!(left.count(), 0, "{key}: it has released everything");
     }
 }

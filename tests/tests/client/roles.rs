@@ -1,4 +1,4 @@
-//! The roles in docs/deployment.md: each suffices for its task, and none of its rights can be left out.
+//! The roles in docs/deployment.md: each suffices for its task, and none of its permissions can be left out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,23 +15,23 @@ const TTL: Duration = Duration::from_secs(10);
 
 /// A permission for all keys that begin with `key`.
 #[derive(Debug, Clone, PartialEq)]
-struct Right {
+struct Grant {
     kind: String,
     key: String,
 }
 
-impl Right {
+impl Grant {
     fn permission(&self) -> Permission {
         match self.kind.as_str() {
             "read" => Permission::read(self.key.as_str()).with_prefix(),
             "readwrite" => Permission::read_write(self.key.as_str()).with_prefix(),
-            other => panic!("{other}: no kind of a right"),
+            other => panic!("{other}: unknown kind of permission"),
         }
     }
 }
 
 /// The roles that the page's commands create.
-fn roles() -> BTreeMap<String, Vec<Right>> {
+fn roles() -> BTreeMap<String, Vec<Grant>> {
     let mut roles = BTreeMap::new();
     for block in documents::blocks_of("docs/deployment.md", "sh") {
         for line in block.code.lines() {
@@ -39,7 +39,7 @@ fn roles() -> BTreeMap<String, Vec<Right>> {
                 ["etcdctl", "role", "add", name] => drop(roles.insert(name.to_owned(), Vec::new())),
                 ["etcdctl", "role", "grant-permission", name, "--prefix=true", kind, key] => {
                     let role = roles.get_mut(name).expect("it was added");
-                    role.push(Right { kind: kind.to_owned(), key: key.to_owned() });
+                    role.push(Grant { kind: kind.to_owned(), key: key.to_owned() });
                 }
                 [] | ["#", ..] => {}
                 _ => panic!("{}: {line}", block.place),
@@ -86,22 +86,22 @@ async fn task(role: &str, client: &Client) -> Result<()> {
             source.save(&Document::from_yaml("port: 1")?).await?;
             source.rollback(1).await.map(drop)
         }
-        other => panic!("{other}: what is it for?"),
+        other => panic!("{other}: unknown role"),
     }
 }
 
 #[tokio::test]
-async fn each_role_of_the_page_on_deployment_suffices_and_has_nothing_to_spare() {
+async fn each_documented_role_is_sufficient_and_minimal() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let operator = server.client().await;
     let mut auth = operator.auth_client();
     operator.kv_client().put("/apps/billing/config/api/port", "8080", None).await.expect("a configuration");
     let roles = roles();
     assert_eq!(roles.len(), 8);
-    for (role, rights) in roles {
+    for (role, grants) in roles {
         auth.role_add(role.as_str()).await.expect("added");
-        for right in &rights {
-            auth.role_grant_permission(role.as_str(), right.permission()).await.expect("granted");
+        for grant in &grants {
+            auth.role_grant_permission(role.as_str(), grant.permission()).await.expect("granted");
         }
         auth.user_add(role.as_str(), "secret", None).await.expect("added");
         auth.user_grant_role(role.as_str(), role.as_str()).await.expect("granted");
@@ -114,20 +114,20 @@ async fn each_role_of_the_page_on_deployment_suffices_and_has_nothing_to_spare()
             assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role}");
         }
         client.close().await.unwrap_or_else(|error| panic!("{role}: {error}"));
-        for right in &rights {
-            let read_only = (right.kind == "readwrite").then(|| Permission::read(right.key.as_str()).with_prefix());
+        for grant in &grants {
+            let read_only = (grant.kind == "readwrite").then(|| Permission::read(grant.key.as_str()).with_prefix());
             for less in [None, read_only] {
                 let options = RoleRevokePermissionOptions::new().with_prefix();
-                auth.role_revoke_permission(role.as_str(), right.key.as_str(), Some(options)).await.expect("revoked");
+                auth.role_revoke_permission(role.as_str(), grant.key.as_str(), Some(options)).await.expect("revoked");
                 if let Some(less) = less {
                     auth.role_grant_permission(role.as_str(), less).await.expect("granted");
                 }
                 let client = connected(config.clone()).await;
-                let refused = task(&role, &client).await.expect_err("the right was needed");
-                assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role} without {right:?}: {refused}");
-                auth.role_grant_permission(role.as_str(), right.permission()).await.expect("granted again");
+                let refused = task(&role, &client).await.expect_err("the permission was needed");
+                assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role} without {grant:?}: {refused}");
+                auth.role_grant_permission(role.as_str(), grant.permission()).await.expect("granted again");
                 // Closing now also deletes the keys for which the permission was missing.
-                eventually(SOON, "everything is given back", async || client.close().await.is_ok().then_some(())).await;
+                eventually(SOON, "everything is released", async || client.close().await.is_ok().then_some(())).await;
             }
         }
     }

@@ -18,7 +18,7 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
     for _ in 0..20 {
         alone.kv().put("/k", "v").await.expect("put");
     }
-    assert!([1, 2].iter().all(|other| cluster.proxy(*other).traffic().accepted == 0), "nobody even connected");
+    assert!([1, 2].iter().all(|other| cluster.proxy(*other).traffic().accepted == 0), "no connection was made");
 
     let client = connected(client).await;
     let used = async || {
@@ -28,7 +28,7 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
     };
     eventually(SOON, "the other members are used", used).await;
     cluster.kill(0);
-    // The reads also let the client notice that the connection is lost. A write could be on its way there.
+    // The reads also let the client notice that the connection is lost. A write could be in flight there.
     for n in 0..20 {
         client.kv().get("/k").await.unwrap_or_else(|error| panic!("get {n}: {error}"));
     }
@@ -39,7 +39,7 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
 }
 
 #[tokio::test]
-async fn an_advertised_address_that_nobody_can_reach_does_not_cost_the_one_that_works() {
+async fn an_unreachable_advertised_address_does_not_replace_a_working_one() {
     let unreachable = "--advertise-client-urls=http://127.0.0.1:1";
     let server = Server::start(ServerOptions::new().flag(unreachable)).await;
     let config = ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL));
@@ -70,7 +70,7 @@ async fn an_advertised_address_where_another_cluster_answers_is_not_used() {
 
 /// An isolated member lags behind, and may not know who has joined or left since.
 #[tokio::test]
-async fn what_a_member_says_that_is_cut_off_from_the_others_changes_no_endpoints() {
+async fn the_member_list_of_an_isolated_member_changes_no_endpoints() {
     // With such a long election timeout, the isolated member still believes that it has a leader. Without a leader, it
     // would not answer.
     let options = ServerOptions::new().timing(Duration::from_millis(100), Duration::from_secs(20));
@@ -85,8 +85,8 @@ async fn what_a_member_says_that_is_cut_off_from_the_others_changes_no_endpoints
     let connections = || (0..3).map(|member| cluster.proxy(member).traffic().accepted).sum::<u64>();
     // A fixed sleep, because nothing may happen.
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert_eq!(connections(), 0, "nobody follows what it says");
+    assert_eq!(connections(), 0, "its member list is ignored");
     cluster.heal(lagging);
-    eventually(SOON, "it is believed when it has caught up", async || (connections() > 0).then_some(())).await;
+    eventually(SOON, "its member list is used when it has caught up", async || (connections() > 0).then_some(())).await;
     drop(client);
 }

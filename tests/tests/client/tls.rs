@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Agent, Log, Pki, Proxy, Server, ServerOptions};
 use crate::fixtures::{SOON, connected, refused_as};
 
 /// Much longer than a refusal takes. The client must not retry, because a certificate does not become valid later.
-const DIAL: Duration = Duration::from_secs(20);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(20);
 const AT_ONCE: Duration = Duration::from_secs(8);
 
 fn trusting(pki: &Pki) -> TlsConfig {
@@ -25,9 +25,10 @@ async fn accepted(server: &Server, tls: TlsConfig) {
 
 /// Expects that connecting fails at once as Unavailable. The message names the TLS handshake and the reason `why`.
 async fn refused(server: &Server, tls: TlsConfig, why: &str) {
-    let (words, config) = (["TLS handshake", why], ClientConfig::new([server.endpoint()]).tls(tls).dial_timeout(DIAL));
+    let (words, config) =
+        (["TLS handshake", why], ClientConfig::new([server.endpoint()]).tls(tls).dial_timeout(DIAL_TIMEOUT));
     let refusal = refused_as(ErrorKind::Unavailable, config, &words);
-    let error = tokio::time::timeout(AT_ONCE, refusal).await.expect("hopeless, so said at once");
+    let error = tokio::time::timeout(AT_ONCE, refusal).await.expect("a permanent error is reported at once");
     assert!(!error.is_retryable(), "{error}");
 }
 
@@ -59,7 +60,7 @@ async fn without_an_authority_in_the_configuration_the_systems_roots_are_trusted
 }
 
 #[tokio::test]
-async fn https_to_a_plain_server_and_http_to_a_tls_server_are_unavailable_and_say_so() {
+async fn https_to_a_plain_server_and_http_to_a_tls_server_are_unavailable_and_name_the_cause() {
     let (pki, plain) = (Pki::new(), Server::plain().await);
     let secure = Server::start(ServerOptions::new().tls(&pki)).await;
     let dial = Duration::from_secs(1);
@@ -104,9 +105,9 @@ async fn a_server_that_wants_a_client_certificate_gets_it_or_refuses_the_handsha
     let (client, foreign) = (&pki.client, &pki.foreign_client);
     accepted(&server, trusting(&pki).cert(client.cert.as_bytes()).key(client.key.as_bytes())).await;
     accepted(&server, trusting(&pki).cert(client.cert_file.as_path()).key(client.key_file.as_path())).await;
-    // PEM text in the place of a path.
+    // A PEM string instead of a path.
     accepted(&server, trusting(&pki).cert(PathBuf::from(&client.cert)).key(PathBuf::from(&client.key))).await;
-    // The words of rustls, followed by "certificate required" or "unknown CA".
+    // The message of rustls, followed by "certificate required" or "unknown CA".
     refused(&server, trusting(&pki), "fatal alert: ").await;
     refused(&server, trusting(&pki).cert(foreign.cert.as_bytes()).key(foreign.key.as_bytes()), "fatal alert: ").await;
 }

@@ -48,9 +48,9 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     others.remove(alone);
     let other = connect(others).await;
     eventually(SOON, "the others take writes", async || other.kv().put("/w/k", "v").await.ok()).await;
-    let told = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
+    let reported = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
-    timeout(3 * SOON, told).await.expect("told, although the member is still alone");
+    timeout(3 * SOON, reported).await.expect("reported, although the member is still alone");
     assert!(!cluster.server(alone).metrics().await.has_leader(), "it is still alone");
     // A fixed sleep, because nothing may happen. Without renewals, both would expire in this time.
     tokio::time::sleep(TTL + TTL / 4).await;

@@ -13,21 +13,21 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::fixtures::client;
 
 /// The delay between members. It makes a transfer take long enough to affect writes.
-const UNDER_WAY: Duration = Duration::from_millis(10);
+const PEER_DELAY: Duration = Duration::from_millis(10);
 /// Shorter than the 7 s after which etcd itself gives up a write.
-const IMPATIENT: Duration = Duration::from_millis(500);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(60);
 const TTL: Duration = Duration::from_secs(20);
 
 /// Moves the leadership until plain writers, one for each member, were refused `refusals` times because of it.
-async fn moved_about(cluster: &Cluster, refusals: u32) {
+async fn transfer_repeatedly(cluster: &Cluster, refusals: u32) {
     let refused = Arc::new(AtomicU32::new(0));
     let mut writers = JoinSet::new();
     for i in 0..cluster.size() {
         let (mut kv, refused) = (cluster.client(i).await.kv_client(), refused.clone());
         writers.spawn(async move {
             loop {
-                let put = timeout(IMPATIENT, kv.put("/plain", "v", None));
+                let put = timeout(SHORT_TIMEOUT, kv.put("/plain", "v", None));
                 let words = put.await.map_or(String::new(), |put| put.err().map_or(String::new(), |e| e.to_string()));
                 refused.fetch_add(u32::from(words.contains("raft proposal dropped")), Ordering::Relaxed);
                 sleep(Duration::from_millis(1)).await;
@@ -39,9 +39,9 @@ async fn moved_about(cluster: &Cluster, refusals: u32) {
         let named = members.members().iter().find(|member| member.name() == format!("m{i}"));
         named.expect("a member").id()
     };
-    let began = Instant::now();
+    let start_time = Instant::now();
     while refused.load(Ordering::Relaxed) < refusals {
-        assert!(began.elapsed() < TIMEOUT, "only {refused:?} writes met a transfer");
+        assert!(start_time.elapsed() < TIMEOUT, "only {refused:?} writes met a transfer");
         let leader = cluster.leader().await;
         let next = id((leader + 1) % cluster.size());
         // This fails if the leadership has just moved by itself.
@@ -65,8 +65,8 @@ async fn write(kv: Kv, key: String, stopped: Arc<AtomicBool>) -> (i64, i64) {
 }
 
 #[tokio::test]
-async fn while_the_lead_is_handed_over_writes_and_leaders_go_on_and_no_write_is_applied_twice() {
-    let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(UNDER_WAY)).await;
+async fn writes_and_leaders_survive_a_leadership_transfer_and_no_write_is_applied_twice() {
+    let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(PEER_DELAY)).await;
     let ours = client(cluster.direct_endpoints()).await;
     let mut runs = JoinSet::new();
     for n in 0..4 {
@@ -78,10 +78,10 @@ async fn while_the_lead_is_handed_over_writes_and_leaders_go_on_and_no_write_is_
     }
     let stopped = Arc::new(AtomicBool::new(false));
     let key = |n: u32| format!("/ours/{n}");
-    let kv = ours.kv().with_timeout(IMPATIENT);
+    let kv = ours.kv().with_timeout(SHORT_TIMEOUT);
     let writers: Vec<_> = (0..8).map(|n| tokio::spawn(write(kv.clone(), key(n), stopped.clone()))).collect();
     tokio::select! {
-        () = moved_about(&cluster, 20) => {}
+        () = transfer_repeatedly(&cluster, 20) => {}
         ended = runs.join_next() => panic!("{:?}", ended.expect("a run").expect("no panic")),
     }
     stopped.store(true, Ordering::Relaxed);
@@ -89,7 +89,7 @@ async fn while_the_lead_is_handed_over_writes_and_leaders_go_on_and_no_write_is_
     for (n, writer) in (0..).zip(writers) {
         let (applied, unknown) = writer.await.expect("every write succeeds, or may have been applied");
         let version = ours.kv().get(key(n)).await.expect("get").map_or(0, |written| written.version);
-        println!("{applied} writes, {unknown} of unknown fate, version {version}");
+        println!("{applied} writes, {unknown} with an unknown outcome, version {version}");
         assert!((applied..=applied + unknown).contains(&version));
         all += applied;
     }

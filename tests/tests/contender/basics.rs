@@ -57,7 +57,7 @@ async fn the_default_ttl_is_30_s_for_a_lock_and_15_s_for_a_candidate() {
 }
 
 #[tokio::test]
-async fn a_try_gets_nothing_while_anybody_is_the_owner_and_writes_nothing() {
+async fn a_try_fails_without_a_write_while_there_is_an_owner() {
     let server = Server::plain().await;
     let (a, b, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     for kind in KINDS {
@@ -109,7 +109,7 @@ async fn a_guarded_write_of_an_earlier_owner_is_refused() {
 }
 
 #[tokio::test]
-async fn a_guarded_write_has_the_lease_and_the_limit_that_are_asked_for() {
+async fn a_guarded_write_uses_the_given_lease_and_timeout() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let lease = etcd.lease_client().grant(60, None).await.expect("grant").id();
@@ -126,10 +126,14 @@ async fn a_guarded_write_has_the_lease_and_the_limit_that_are_asked_for() {
     }
     server.freeze();
     for owned in all {
-        let began = Instant::now();
+        let start_time = Instant::now();
         let short = PutOptions { timeout: Some(Duration::from_millis(300)), ..PutOptions::default() };
-        let late = owned.put_with("/data", "late", short).await.expect_err("nobody answers");
-        assert!(began.elapsed() < Duration::from_secs(3), "the client's own limit is 8 s: {:?}", began.elapsed());
+        let late = owned.put_with("/data", "late", short).await.expect_err("etcd does not respond");
+        assert!(
+            start_time.elapsed() < Duration::from_secs(3),
+            "the client's own timeout is 8 s: {:?}",
+            start_time.elapsed()
+        );
         assert_eq!((late.kind(), late.maybe_applied()), (ErrorKind::DeadlineExceeded, true), "{late}");
     }
     server.thaw();

@@ -11,7 +11,7 @@ use crate::kinds::{Owned, for_both, outcome};
 const TTL: Duration = Duration::from_secs(20);
 
 #[tokio::test]
-async fn closing_a_client_releases_what_it_has_at_once_and_every_later_call_says_closed() {
+async fn closing_a_client_releases_everything_at_once_and_later_calls_fail_with_closed() {
     let server = Server::plain().await;
     let (other, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {

@@ -16,7 +16,7 @@ const TTL: Duration = Duration::from_secs(10);
 async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_than_the_ttl() {
     let mut cluster = Cluster::start(3).await;
     let (holder, queued) = (client(cluster.endpoints()).await, client(cluster.endpoints()).await);
-    let began = Instant::now();
+    let start_time = Instant::now();
     let (mut all, mut waiters) = (Vec::new(), Vec::new());
     for kind in KINDS {
         let owned = kind.acquire(&holder, "k", TTL).await.expect("free");
@@ -39,7 +39,7 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
         all_own().await;
         cluster.restart(member).await;
     }
-    sleep_until(began + TTL + TTL / 5).await;
+    sleep_until(start_time + TTL + TTL / 5).await;
     all_own().await;
     for ((token, owned), waiter) in all.iter().zip(waiters) {
         assert!(!waiter.is_finished(), "the waiter does not wait: {:?}", outcome(waiter).await);
@@ -50,7 +50,7 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
 }
 
 /// A client of two members. Its streams are at `near`. Its requests alternate, and the next one goes to `near`.
-async fn at_home(cluster: &Cluster, near: usize, far: usize) -> Client {
+async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client {
     cluster.proxy(far).refuse();
     let ours = client([near, far].map(|i| cluster.endpoints()[i].clone())).await;
     ours.lock("a warm session", TTL).await.expect("lock").unlock().await.expect("unlock");
@@ -72,7 +72,7 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let (leader, laggard) = (cluster.leader().await, cluster.follower().await);
     let (holder, etcd) = (client([cluster.endpoints()[leader].clone()]).await, cluster.client(leader).await);
     let held = holder.lock("k", TTL).await.expect("lock");
-    let queued = at_home(&cluster, leader, laggard).await;
+    let queued = client_preferring(&cluster, leader, laggard).await;
     let metrics = async |member| cluster.server(member).metrics().await;
     let (watched, before) = (metrics(leader).await.watchers(), metrics(laggard).await);
 

@@ -12,7 +12,7 @@ use crate::kinds::{for_both, outcome};
 const TTL: Duration = Duration::from_secs(20);
 
 #[tokio::test]
-async fn contenders_own_it_in_order_of_arrival_each_with_a_higher_token_and_do_not_wait_for_who_gave_up() {
+async fn contenders_acquire_in_order_of_arrival_with_increasing_tokens_and_skip_cancelled_ones() {
     const CLIENTS: usize = 4;
     let server = Server::plain().await;
     let etcd = server.client().await;
@@ -42,7 +42,11 @@ async fn contenders_own_it_in_order_of_arrival_each_with_a_higher_token_and_do_n
             assert!(owned.is_held() && owned.token() > before, "turn {turn}");
             let oldest = Range::prefix(kind.queue("k")).order(Order::OldestCreated).limit(1);
             let oldest = clients[0].kv().list(oldest).await.expect("list").kvs;
-            assert_eq!(oldest[0].create_revision, owned.token(), "turn {turn}: the owner is who came first");
+            assert_eq!(
+                oldest[0].create_revision,
+                owned.token(),
+                "turn {turn}: the owner is the contender that arrived first"
+            );
         }
     })
     .await;

@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::time::Duration;
 
@@ -11,15 +11,15 @@ use crate::kinds::Owned;
 
 pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, SOON, client, client_of};
 
-/// A client behind a proxy, with a short request timeout, so that an answer soon counts as lost.
-pub(crate) async fn impatient(proxy: &Proxy, request: Duration) -> Client {
+/// A client behind a proxy, with a short request timeout, so that a response soon counts as lost.
+pub(crate) async fn with_short_timeout(proxy: &Proxy, request: Duration) -> Client {
     Client::connect(ClientConfig::new([proxy.endpoint()]).request_timeout(request)).await.expect("connect")
 }
 
 /// Waits until at least `watches` watches are open.
 pub(crate) async fn until_watched(server: &Server, watches: u64) {
     let watched = async || (server.metrics().await.watchers() >= watches).then_some(());
-    eventually(SOON, "what has to be watched is", watched).await;
+    eventually(SOON, "the watches are open", watched).await;
 }
 
 /// Puts a key with a plain client, under a new lease unless `ttl` is 0.
@@ -46,7 +46,7 @@ pub(crate) async fn compact(etcd: &etcd_client::Client, revision: i64) {
 /// Checks that the same owner still holds it, both locally and in etcd.
 pub(crate) async fn still_owns(owned: &Owned, token: i64) {
     assert!(owned.is_held(), "it was lost: {:?}", owned.loss_reason());
-    assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "nobody was told that it was lost");
+    assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "no loss was reported");
     assert_eq!(owned.token(), token);
     loop {
         match owned.put("/data", "mine").await {

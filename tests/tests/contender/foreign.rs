@@ -59,7 +59,7 @@ async fn a_contender_of_any_name_and_value_is_waited_for_no_longer_than_its_own_
 }
 
 #[tokio::test]
-async fn a_foreign_key_of_the_very_name_ours_would_take_is_a_contender_like_any_other() {
+async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contender() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {

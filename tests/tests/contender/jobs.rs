@@ -128,7 +128,7 @@ async fn a_record_far_in_the_future_or_malformed_is_an_error_with_the_command_th
 }
 
 #[tokio::test]
-async fn a_claim_and_a_result_whose_answers_are_lost_are_recognized() {
+async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, other, etcd) = (client([proxy.endpoint()]).await, client_of(&server).await, server.client().await);
@@ -140,7 +140,7 @@ async fn a_claim_and_a_result_whose_answers_are_lost_are_recognized() {
         proxy.pass();
     };
     ours.lock("warm", Duration::ZERO).await.expect("lock").unlock().await.expect("unlock");
-    // The delay leaves time to drop the connection before the answer arrives.
+    // The delay leaves time to drop the connection before the response arrives.
     proxy.delay(Duration::from_millis(400));
     let (run, ()) = tokio::join!(once(&ours, due(1)), lose_answer_at(JobState::Running));
     let run = run.expect("it finds its own claim");

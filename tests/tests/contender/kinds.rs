@@ -1,4 +1,4 @@
-//! Locks and elections with the same calls, so that one test shows a promise of both.
+//! Locks and elections with the same calls, so that one test shows a guarantee of both.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::time::Duration;

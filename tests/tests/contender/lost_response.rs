@@ -1,4 +1,4 @@
-//! Requests whose answer is lost, or that are given up, leave nothing behind and do not affect the session.
+//! Requests whose response is lost, or that are abandoned, leave nothing behind and do not affect the session.
 
 use std::time::Duration;
 
@@ -7,16 +7,16 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, client, client_of, impatient};
+use crate::fixtures::{SOON, client, client_of, with_short_timeout};
 use crate::kinds::{Kind, for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
-/// How long answers stay away: longer than the client waits for the answer to a write before it finds out in another
-/// way what happened, and shorter than the request timeout.
+/// How long responses are held back: longer than the client waits for the response to a write before it finds out in
+/// another way what happened, and shorter than the request timeout.
 const SILENCE: Duration = Duration::from_secs(2);
 
 #[tokio::test]
-async fn requests_whose_answers_are_lost_are_settled_and_attempts_that_are_given_up_leave_no_contender() {
+async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_no_contender() {
     let server = Server::plain().await;
     let (other, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {
@@ -27,13 +27,13 @@ async fn requests_whose_answers_are_lost_are_settled_and_attempts_that_are_given
 
         proxy.hold_answers();
         let releasing = tokio::spawn(async move { released.release().await });
-        let [acquires, gives_up] = ["free", "given up"].map(|key| kind.waiting(&ours, key, TTL));
-        for (key, count) in [("released", 0), ("free", 1), ("given up", 1)] {
+        let [acquires, gives_up] = ["free", "abandoned"].map(|key| kind.waiting(&ours, key, TTL));
+        for (key, count) in [("released", 0), ("free", 1), ("abandoned", 1)] {
             kind.until_contenders(&etcd, key, count).await;
         }
         gives_up.abort();
         sleep(SILENCE).await;
-        // The answers never arrive, because their connections are dropped.
+        // The responses never arrive, because their connections are dropped.
         proxy.drop_connections();
         proxy.pass();
 
@@ -42,7 +42,7 @@ async fn requests_whose_answers_are_lost_are_settled_and_attempts_that_are_given
         owned.release().await.expect("release");
         let released = timeout(SOON, releasing).await.expect("ended").expect("no panic");
         released.expect("it finds out that it has released it");
-        for key in ["released", "free", "given up"] {
+        for key in ["released", "free", "abandoned"] {
             kind.until_free(&other, key, TTL).await;
         }
         neighbour.put("/data", "mine").await.expect("the session and what else it has live on");
@@ -51,23 +51,23 @@ async fn requests_whose_answers_are_lost_are_settled_and_attempts_that_are_given
 }
 
 #[tokio::test]
-async fn an_attempt_that_joins_a_session_which_cannot_begin_still_has_its_own_time() {
+async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let request = Duration::from_secs(3);
-    let ours = impatient(&proxy, request).await;
+    let ours = with_short_timeout(&proxy, request).await;
     proxy.cut();
     let first = Kind::Lock.waiting(&ours, "k", TTL);
     // A fixed sleep, so that the second attempt joins a session that soon fails to begin.
     sleep(request / 2).await;
     let second = Kind::Election.waiting(&ours, "k", TTL);
-    outcome(first).await.expect_err("etcd was away for its whole time");
+    outcome(first).await.expect_err("etcd was unavailable for its whole time");
     proxy.pass();
     assert!(outcome(second).await.expect("etcd is back within its time").is_held());
 }
 
 #[tokio::test]
-async fn an_attempt_whose_lease_expires_while_its_session_begins_gets_another_session() {
+async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_session() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
@@ -94,7 +94,7 @@ async fn a_key_that_cannot_be_deleted_ends_the_session_rather_than_being_kept_al
     server.grant(Permission::write("/go-core/locks/").with_prefix()).await;
     drop(kept);
     assert!(timeout(ttl / 2, neighbour.lost()).await.is_err(), "it is tried for a TTL");
-    timeout(SOON, neighbour.lost()).await.expect("then the session is given up");
+    timeout(SOON, neighbour.lost()).await.expect("then the session is abandoned");
     let why = neighbour.put("x", "").await.expect_err("lost").to_string();
     assert!(why.contains("could not be deleted within the TTL"), "{why}");
     Kind::Lock.until_contenders(&server.client().await, "kept", 0).await;

@@ -1,5 +1,5 @@
-//! The promises that locks and elections share, because they have one implementation (`core/src/contender`). Most tests
-//! run for both, see `kinds.rs`. What only elections have is tested in `tests/tests/election`.
+//! The guarantees that locks and elections share, because they have one implementation (`core/src/contender`). Most
+//! tests run for both, see `kinds.rs`. What only elections have is tested in `tests/tests/election`.
 
 mod basics;
 mod cancel;

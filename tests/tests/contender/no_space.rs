@@ -37,7 +37,7 @@ async fn fill(client: &Client) {
 }
 
 /// Frees the space and disarms the alarm.
-async fn make_room(etcd: &etcd_client::Client) {
+async fn free_space(etcd: &etcd_client::Client) {
     let blocks = Some(DeleteOptions::new().with_prefix());
     etcd.kv_client().delete("/block/", blocks).await.expect("a delete is allowed");
     let revision = etcd.kv_client().get("/", None).await.expect("get").header().expect("a header").revision();
@@ -51,7 +51,7 @@ async fn make_room(etcd: &etcd_client::Client) {
 }
 
 #[tokio::test]
-async fn a_full_etcd_takes_nothing_away_gives_nothing_and_is_used_again_when_it_has_room() {
+async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_space() {
     let server = Server::start(ServerOptions::new().quota_backend_bytes(2 << 20)).await;
     if !server.etcd().has_lease_fixes() {
         return skip_unsupported("a full etcd", "this old version then refuses even a delete in a transaction");
@@ -80,7 +80,7 @@ async fn a_full_etcd_takes_nothing_away_gives_nothing_and_is_used_again_when_it_
         owned.release().await.expect("a delete is allowed");
         next.push((kind, outcome(waiter).await.expect("its turn")));
     }
-    make_room(&etcd).await;
+    free_space(&etcd).await;
     for (kind, owned) in next {
         assert!(owned.is_held());
         owned.release().await.expect("release");

@@ -15,11 +15,11 @@ use tracing::subscriber::set_default;
 use crate::fixtures::{SOON, client, client_of, lease_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, for_both, outcome};
 
-/// Much longer than every limit here, so that no loss is detected by a failed renewal.
+/// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);
-/// The promised time. The fastest of several rounds must meet it, even on a busy machine.
-const PROMISED: Duration = Duration::from_millis(100);
-/// The limit for each round, for busy machines.
+/// The guaranteed time. The fastest of several rounds must meet it, even on a busy machine.
+const GUARANTEED: Duration = Duration::from_millis(100);
+/// The timeout for each round, for busy machines.
 const AT_ONCE: Duration = Duration::from_secs(2);
 
 /// Waits until it is lost, and checks that every call reports it. Returns the time since `since`.
@@ -47,7 +47,7 @@ async fn acquire_again(kind: Kind, client: &Client) -> Owned {
 }
 
 #[tokio::test]
-async fn what_an_operator_deletes_or_revokes_is_lost_within_100_ms_and_only_a_lease_takes_its_neighbours_along() {
+async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_within_100_ms() {
     let server = Server::plain().await;
     let etcd = server.client().await;
     for kind in KINDS {
@@ -70,11 +70,11 @@ async fn what_an_operator_deletes_or_revokes_is_lost_within_100_ms_and_only_a_le
                     etcd.lease_client().revoke(lease_of(&key)).await.expect("revoke");
                 }
                 least = least.min(is_lost_at_once(what, &owned, since).await);
-                if round > 0 && least < PROMISED {
+                if round > 0 && least < GUARANTEED {
                     break;
                 }
             }
-            assert!(least < PROMISED, "{kind:?}, {what}: {least:?}");
+            assert!(least < GUARANTEED, "{kind:?}, {what}: {least:?}");
             assert_eq!(neighbour.is_held(), what == "key deleted");
         }
         ours.close().await.expect("close");
@@ -82,7 +82,7 @@ async fn what_an_operator_deletes_or_revokes_is_lost_within_100_ms_and_only_a_le
 }
 
 #[tokio::test]
-async fn a_waiter_whose_lease_is_revoked_is_told_at_once() {
+async fn a_waiter_whose_lease_is_revoked_fails_at_once() {
     let server = Server::plain().await;
     let (holder, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {
@@ -92,7 +92,7 @@ async fn a_waiter_whose_lease_is_revoked_is_told_at_once() {
         kind.until_contenders(&etcd, "k", 2).await;
         let lease = lease_of(&kind.contenders(&etcd, "k").await[1]);
         etcd.lease_client().revoke(lease).await.expect("revoke");
-        let waited = timeout(AT_ONCE, waiter).await.expect("told at once").expect("no panic");
+        let waited = timeout(AT_ONCE, waiter).await.expect("reported at once").expect("no panic");
         assert_eq!(waited.expect_err("it has no place").kind(), ErrorKind::Lost);
         assert!(held.is_held());
     })
@@ -100,7 +100,7 @@ async fn a_waiter_whose_lease_is_revoked_is_told_at_once() {
 }
 
 #[tokio::test]
-async fn a_waiter_that_hears_of_its_turn_and_of_its_own_end_in_one_breath_does_not_believe_it_won() {
+async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acquire() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (holder, queued, etcd) = (client_of(&server).await, client([proxy.endpoint()]).await, server.client().await);

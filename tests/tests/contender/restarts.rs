@@ -11,7 +11,7 @@ use crate::kinds::{KINDS, outcome};
 const TTL: Duration = Duration::from_secs(10);
 
 #[tokio::test]
-async fn owners_and_waiters_outlive_a_restart_of_the_only_server_and_a_release_that_falls_into_it() {
+async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_server() {
     let mut server = Server::plain().await;
     let (holder, queued, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut before = Vec::new();
@@ -30,7 +30,7 @@ async fn owners_and_waiters_outlive_a_restart_of_the_only_server_and_a_release_t
         let releasing = tokio::spawn(async move { released.release().await });
         during.push((kept, waiters, releasing, kind.waiting(&holder, "late", TTL)));
     }
-    // A fixed sleep, longer than an attempt waits for its first answer, and shorter than the request timeout.
+    // A fixed sleep, longer than an attempt waits for its first response, and shorter than the request timeout.
     sleep(Duration::from_secs(2)).await;
     server.restart().await;
     for (kept, [waits, next], releasing, late) in during {

@@ -1,5 +1,5 @@
 //! A cluster that is restored from a backup: what the backup does not contain is lost, and what was released after it
-//! blocks nobody.
+//! blocks no one.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use crate::fixtures::{SOON, client_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, outcome};
 
-/// Much longer than every limit here, so that no loss is detected by an expired lease.
+/// Much longer than every timeout here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);
 
 /// Acquires it as soon as etcd is back.

@@ -52,7 +52,7 @@ async fn try_lock(client: &Client, options: LockOptions) -> Option<Lock> {
 }
 
 #[tokio::test]
-async fn readers_hold_together_and_nobody_passes_a_waiting_writer() {
+async fn readers_hold_together_and_do_not_overtake_a_waiting_writer() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     for first_to_leave in 0..2 {
@@ -126,7 +126,7 @@ async fn under_contention_there_are_never_more_holders_than_the_limit_and_none_b
         });
     }
     workers.join_all().await;
-    assert!(most.load(SeqCst) > 1, "nobody has shared the lock");
+    assert!(most.load(SeqCst) > 1, "the lock was never shared");
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn a_holder_that_is_cut_off_has_lost_its_permit_before_the_next_gets_it() 
 }
 
 #[tokio::test]
-async fn a_lost_answer_takes_one_permit_and_a_cancelled_call_none() {
+async fn a_lost_response_takes_one_permit_and_a_cancelled_call_none() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);

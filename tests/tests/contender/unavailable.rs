@@ -7,29 +7,30 @@ use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{client_of, impatient};
+use crate::fixtures::{client_of, with_short_timeout};
 use crate::kinds::{KINDS, outcome};
 
-/// Much longer than every limit here, so that nothing ends because a lease expires.
+/// Much longer than every timeout here, so that nothing ends because a lease expires.
 const TTL: Duration = Duration::from_secs(60);
 /// The request timeout.
-const REQUEST: Duration = Duration::from_secs(1);
-/// The time that a busy machine may add to a limit.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time that a busy machine may add to a timeout.
 const GRACE: Duration = Duration::from_secs(2);
 
 /// Returns the result of `call`. Panics if the call takes longer than the request timeout allows.
 async fn in_time<T: std::fmt::Debug>(what: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
-    let began = Instant::now();
-    let ended = timeout(REQUEST + GRACE, call).await.unwrap_or_else(|_| panic!("{what} hangs"));
-    println!("{what} ended after {:?}: {ended:?}", began.elapsed());
+    let start_time = Instant::now();
+    let ended = timeout(REQUEST_TIMEOUT + GRACE, call).await.unwrap_or_else(|_| panic!("{what} hangs"));
+    println!("{what} ended after {:?}: {ended:?}", start_time.elapsed());
     ended
 }
 
 #[tokio::test]
-async fn with_etcd_away_releasing_and_closing_end_in_time_and_a_release_is_finished_when_it_is_back() {
+async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_completes_later() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (ours, closing) = (impatient(&proxy, REQUEST).await, impatient(&proxy, REQUEST).await);
+    let (ours, closing) =
+        (with_short_timeout(&proxy, REQUEST_TIMEOUT).await, with_short_timeout(&proxy, REQUEST_TIMEOUT).await);
     let (other, etcd) = (client_of(&server).await, server.client().await);
     let (mut owned, mut held, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for kind in KINDS {
@@ -44,13 +45,14 @@ async fn with_etcd_away_releasing_and_closing_end_in_time_and_a_release_is_finis
     proxy.black_hole();
 
     let releases = owned.iter().map(|(kind, key, owned)| async move {
-        let error = in_time(&format!("releasing {kind:?} {key}"), owned.release()).await.expect_err("etcd is away");
+        let error =
+            in_time(&format!("releasing {kind:?} {key}"), owned.release()).await.expect_err("etcd is unavailable");
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
         assert!(!owned.is_held(), "from the beginning of the call on");
     });
     let close = async {
-        let closed = in_time("close", closing.close_within(REQUEST)).await;
-        assert_eq!(closed.expect_err("etcd is away").kind(), ErrorKind::DeadlineExceeded);
+        let closed = in_time("close", closing.close_within(REQUEST_TIMEOUT)).await;
+        assert_eq!(closed.expect_err("etcd is unavailable").kind(), ErrorKind::DeadlineExceeded);
         assert!(!held[0].is_held() && !held[2].is_held());
         for call in waiting {
             let error = outcome(call).await.expect_err("closed");
@@ -65,7 +67,7 @@ async fn with_etcd_away_releasing_and_closing_end_in_time_and_a_release_is_finis
         while let Err(error) = owned.release().await {
             assert!(error.is_retryable(), "{error}");
         }
-        assert_eq!(kind.contenders(&etcd, "released again").await, Vec::<String>::new(), "it said so");
+        assert_eq!(kind.contenders(&etcd, "released again").await, Vec::<String>::new(), "it has reported that");
     }
     for kind in KINDS {
         kind.until_contenders(&etcd, "kept", 0).await;
@@ -74,7 +76,7 @@ async fn with_etcd_away_releasing_and_closing_end_in_time_and_a_release_is_finis
 }
 
 #[tokio::test]
-async fn a_guarded_put_that_is_not_answered_ends_with_the_ownership_and_says_that_it_may_have_been_applied() {
+async fn a_guarded_put_without_a_response_fails_at_the_loss_and_may_have_been_applied() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let lock = client.lock("k", Duration::from_secs(2)).await.expect("lock");
@@ -83,7 +85,7 @@ async fn a_guarded_put_that_is_not_answered_ends_with_the_ownership_and_says_tha
     let (put, led, proclaimed) =
         tokio::join!(lock.put("/data", "v"), leadership.put("/data", "v"), leadership.proclaim("again"));
     for result in [put.map(drop), led.map(drop), proclaimed] {
-        let error = result.expect_err("nobody answers");
+        let error = result.expect_err("etcd does not respond");
         assert_eq!(error.kind(), ErrorKind::Lost, "{error}");
         assert!(error.maybe_applied() && !error.is_retryable(), "{error}");
     }
@@ -94,11 +96,12 @@ async fn a_guarded_put_that_is_not_answered_ends_with_the_ownership_and_says_tha
 async fn many_new_locks_fail_together_and_not_one_group_after_the_other() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let ours = impatient(&proxy, REQUEST).await;
+    let ours = with_short_timeout(&proxy, REQUEST_TIMEOUT).await;
     let _session = ours.lock("first", TTL).await.expect("lock");
     proxy.cut();
     // In groups of 32, this would take twenty request timeouts.
     let keys: Vec<_> = (0..640).map(|number| format!("order/{number}")).collect();
-    let locks = timeout(10 * REQUEST, join_all(keys.iter().map(|key| ours.lock(key, TTL)))).await.expect("in time");
+    let locks =
+        timeout(10 * REQUEST_TIMEOUT, join_all(keys.iter().map(|key| ours.lock(key, TTL)))).await.expect("in time");
     assert!(locks.iter().all(Result::is_err));
 }

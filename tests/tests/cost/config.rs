@@ -20,8 +20,8 @@ async fn a_load_is_at_most_one_request_for_a_thousand_leaves_and_no_proposal() {
     let source = warm(&server).await.config_source("app").expect("source");
     for (size, requests) in [(1000, 1), (3000, 2), (3001, 3)] {
         source.save(&leaves(size, 1)).await.expect("save");
-        let bill = least(&server, async || drop(source.load().await.expect("load")));
-        assert_eq!(bill.await, (requests, 0), "{size} leaves");
+        let cost = least(&server, async || drop(source.load().await.expect("load")));
+        assert_eq!(cost.await, (requests, 0), "{size} leaves");
     }
 }
 
@@ -32,20 +32,20 @@ async fn a_save_is_one_request_and_a_second_only_after_somebody_else_has_written
     let source = client.config_source("app").expect("source");
     let mut values = 1..;
     for size in [5, 200] {
-        let bill = least(&server, async || {
+        let cost = least(&server, async || {
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
-        assert_eq!(bill.await, (1, 1), "{size} leaves");
-        let bill = least(&server, async || {
+        assert_eq!(cost.await, (1, 1), "{size} leaves");
+        let cost = least(&server, async || {
             let source = client.config_source("app").expect("one that knows nothing");
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
-        assert_eq!(bill.await, (1, 1), "{size} leaves, from a new source");
-        let bill = least(&server, async || {
+        assert_eq!(cost.await, (1, 1), "{size} leaves, from a new source");
+        let cost = least(&server, async || {
             client.kv().put(format!("{PREFIX}leaf00000"), "0").await.expect("put");
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
-        assert_eq!(bill.await, (3, 3), "{size} leaves: the put, a refused save and another");
+        assert_eq!(cost.await, (3, 3), "{size} leaves: the put, a refused save and another");
     }
 }
 
@@ -55,13 +55,13 @@ async fn a_conditional_save_is_one_request_and_a_read_when_the_source_does_not_k
     let client = warm(&server).await;
     let source = client.config_source("app").expect("source");
     let mut revision = source.save(&leaves(5, 0)).await.expect("save");
-    let bill = least(&server, async || revision = source.save_if(&leaves(5, 1), revision).await.expect("save"));
-    assert_eq!(bill.await, (1, 1));
-    let bill = least(&server, async || {
+    let cost = least(&server, async || revision = source.save_if(&leaves(5, 1), revision).await.expect("save"));
+    assert_eq!(cost.await, (1, 1));
+    let cost = least(&server, async || {
         let source = client.config_source("app").expect("one that knows nothing");
         revision = source.save_if(&leaves(5, 2), revision).await.expect("save");
     });
-    assert_eq!(bill.await, (2, 1));
+    assert_eq!(cost.await, (2, 1));
 }
 
 #[tokio::test]
@@ -73,42 +73,42 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     let source = client.config_source("app").expect("source");
     let mut watches = Vec::new();
     let watchers = server.metrics().await.watchers();
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let mut watch = source.watch().expect("watch");
         watch.next().await.expect("the present document");
         watches.push(watch);
     });
-    assert_eq!(bill.await, (1, 0), "the watch is a message on the stream");
+    assert_eq!(cost.await, (1, 0), "the watch is a message on the stream");
     let mut watch = watches.pop().expect("one of them");
     drop(watches);
     let one = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
     eventually(Duration::from_secs(5), "one watch is left", one).await;
 
     let mut values = 1..;
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for _ in 0..10 {
             writer.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
             watch.next().await.expect("a change");
         }
     });
-    assert_eq!(bill.await, (10, 10), "the saves alone");
+    assert_eq!(cost.await, (10, 10), "the saves alone");
 
     // The source also knows what its watch has seen.
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         source.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
         watch.next().await.expect("a change");
         writer.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
         watch.next().await.expect("a change");
     });
-    assert_eq!(bill.await, (3, 3), "only the other source has to send its save twice");
+    assert_eq!(cost.await, (3, 3), "only the other source has to send its save twice");
 
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         source.save(&leaves(1, 1)).await.expect("save");
         watch.next().await.expect("a change");
         client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
         assert_eq!(watch.next().await.expect("a change").document, None);
     });
-    assert_eq!(bill.await, (3, 2), "the save, the delete, and a look whether nothing is stored");
+    assert_eq!(cost.await, (3, 2), "the save, the delete, and a check that nothing is stored");
 }
 
 #[tokio::test]
@@ -122,15 +122,15 @@ async fn a_recording_save_is_one_request_when_the_source_knows_what_is_stored() 
     for _ in 0..20 {
         source.save(&document()).await.expect("save");
     }
-    let bill = least(&server, async || _ = source.save(&document()).await.expect("save"));
-    assert_eq!(bill.await, (1, 1), "also if it prunes");
-    let bill = least(&server, async || _ = open().save(&document()).await.expect("save"));
-    assert_eq!(bill.await, (3, 1), "a new source reads the document and the entries first");
-    let bill = least(&server, async || {
+    let cost = least(&server, async || _ = source.save(&document()).await.expect("save"));
+    assert_eq!(cost.await, (1, 1), "also if it prunes");
+    let cost = least(&server, async || _ = open().save(&document()).await.expect("save"));
+    assert_eq!(cost.await, (3, 1), "a new source reads the document and the entries first");
+    let cost = least(&server, async || {
         let revision = source.load().await.expect("load").revision();
         source.save_if(&document(), revision).await.expect("save");
     });
-    assert_eq!(bill.await, (3, 1), "so does a load");
+    assert_eq!(cost.await, (3, 1), "so does a load");
     let version = source.history().await.expect("history").last().expect("a version").version;
     assert_eq!(least(&server, async || drop(source.history().await.expect("history"))).await, (1, 0));
     assert_eq!(least(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));

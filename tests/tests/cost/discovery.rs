@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Bill, least, warm};
+use crate::{Meter, least, warm};
 
 #[tokio::test]
 async fn discover_and_services_cost_one_request_and_no_proposal() {
@@ -14,14 +14,14 @@ async fn discover_and_services_cost_one_request_and_no_proposal() {
         let value = format!(r#"{{"id":"{n}","name":"a","address":"h:{n}"}}"#);
         client.kv().put(client.key(["services", "a", &n.to_string()]), value).await.expect("put");
     }
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for _ in 0..10 {
             assert_eq!(client.discover("a").await.expect("discover").instances.len(), 10);
         }
     });
-    assert_eq!(bill.await, (10, 0));
-    let bill = least(&server, async || assert_eq!(client.services().await.expect("services"), ["a"]));
-    assert_eq!(bill.await, (1, 0));
+    assert_eq!(cost.await, (10, 0));
+    let cost = least(&server, async || assert_eq!(client.services().await.expect("services"), ["a"]));
+    assert_eq!(cost.await, (1, 0));
 }
 
 #[tokio::test]
@@ -32,13 +32,13 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     other.kv().put("/go-core/services/a/1", value(0)).await.expect("put");
     let before = server.metrics().await.watchers();
     let mut begun = Vec::new();
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
         watch.next().await.expect("what is there");
         view.wait_synced(1).await.expect("synced");
         begun.push((watch, view));
     });
-    assert_eq!(bill.await, (2, 0));
+    assert_eq!(cost.await, (2, 0));
     begun.truncate(1);
     let watched = async || (server.metrics().await.watchers() == before + 2).then_some(());
     eventually(Duration::from_secs(5), "one watch each", watched).await;
@@ -46,7 +46,7 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     let (watch, view) = &mut begun[0];
     let (mut costs, mut address) = (Vec::new(), 1..);
     for _ in 0..3 {
-        let (sent, bill) = (server.metrics().await.sent_on("Watch"), Bill::open(&server).await);
+        let (sent, cost) = (server.metrics().await.sent_on("Watch"), Meter::open(&server).await);
         for n in address.by_ref().take(10) {
             other.kv().put("/go-core/services/a/1", value(n)).await.expect("put");
             watch.next().await.expect("an event");
@@ -54,12 +54,12 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
                 tokio::task::yield_now().await;
             }
         }
-        let (requests, _) = bill.close(&server).await;
+        let (requests, _) = cost.close(&server).await;
         costs.push((server.metrics().await.sent_on("Watch") - sent, requests));
     }
     assert_eq!(
         costs.into_iter().min(),
         Some((20, 10)),
-        "a message each for ten events, and the requests of who writes"
+        "a message each for ten events, and the requests of the writer"
     );
 }

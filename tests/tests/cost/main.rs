@@ -1,7 +1,7 @@
 //! The costs of operations, according to the server's own metrics.
 //!
-//! A request without an answer for a second is sent again, which adds to the costs if other tests slow down the server. So
-//! measurements are repeated.
+//! A request without a response for a second is sent again, which adds to the costs if other tests slow down the
+//! server. So measurements are repeated.
 
 mod config;
 mod discovery;
@@ -18,13 +18,13 @@ use gocore_etcd_tests::{Metrics, Server, eventually};
 const TTL: Duration = Duration::from_secs(30);
 
 /// The requests and proposals between two readings of the server's metrics.
-struct Bill {
+struct Meter {
     before: Metrics,
 }
 
-impl Bill {
-    async fn open(server: &Server) -> Bill {
-        Bill { before: server.metrics().await }
+impl Meter {
+    async fn open(server: &Server) -> Meter {
+        Meter { before: server.metrics().await }
     }
 
     /// (requests, proposals)
@@ -39,17 +39,17 @@ impl Bill {
 }
 
 /// Of three measurements, the fewest requests and the median of the proposals. Noise only adds requests.
-/// For example, a slow answer causes a health probe.
+/// For example, a slow response causes a health probe.
 async fn least(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
-    let mut bills = Vec::new();
+    let mut costs_measured = Vec::new();
     for _ in 0..3 {
-        let bill = Bill::open(server).await;
+        let cost = Meter::open(server).await;
         what().await;
-        bills.push(bill.close(server).await);
+        costs_measured.push(cost.close(server).await);
     }
     // The server may count a proposal after it has answered, and so in the next measurement.
-    bills.sort_unstable_by_key(|(_, proposals)| *proposals);
-    (bills.iter().map(|(requests, _)| *requests).min().expect("three"), bills[1].1)
+    costs_measured.sort_unstable_by_key(|(_, proposals)| *proposals);
+    (costs_measured.iter().map(|(requests, _)| *requests).min().expect("three"), costs_measured[1].1)
 }
 
 async fn warm(server: &Server) -> Client {
@@ -66,12 +66,12 @@ async fn warm(server: &Server) -> Client {
 async fn a_warm_lock_and_unlock_cost_two_requests_and_two_proposals() {
     let server = Server::plain().await;
     let client = warm(&server).await;
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for _ in 0..10 {
             client.lock("k", TTL).await.expect("lock").unlock().await.expect("unlock");
         }
     });
-    assert_eq!(bill.await, (20, 20));
+    assert_eq!(cost.await, (20, 20));
 }
 
 #[tokio::test]
@@ -79,11 +79,11 @@ async fn a_new_session_costs_two_requests_and_two_proposals_besides() {
     let server = Server::plain().await;
     let client = warm(&server).await;
     let mut ttls = (1..).map(|n| TTL + Duration::from_secs(n));
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let ttl = ttls.next().expect("endless");
         client.lock("k", ttl).await.expect("lock").unlock().await.expect("unlock");
     });
-    assert_eq!(bill.await, (4, 4), "grant and record, lock and unlock");
+    assert_eq!(cost.await, (4, 4), "grant and record, lock and unlock");
 }
 
 #[tokio::test]
@@ -99,12 +99,12 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     eventually(Duration::from_secs(5), "it is renewed", async || (renewals().await > 0).then_some(())).await;
     let mut least_messages = u64::MAX;
     // A fixed sleep, because nothing except renewals may happen.
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let before = renewals().await;
         tokio::time::sleep(TTL / 3 * THIRDS as u32).await;
         least_messages = least_messages.min(renewals().await - before);
     });
-    assert_eq!(bill.await, (0, 0));
+    assert_eq!(cost.await, (0, 0));
     // The interval varies by a tenth, and one renewal may fall on either side of the limit.
     assert!((THIRDS - 1..=THIRDS + 1).contains(&least_messages), "{least_messages} messages in {THIRDS} thirds");
     assert!(lock.is_held());
@@ -115,21 +115,21 @@ async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free
     let server = Server::plain().await;
     let (client, other) = (warm(&server).await, warm(&server).await);
     let held = client.lock("k", TTL).await.expect("lock");
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for _ in 0..10 {
             assert!(other.try_lock("k", TTL).await.expect("try").is_none());
         }
     });
-    assert_eq!(bill.await, (10, 0));
+    assert_eq!(cost.await, (10, 0));
     held.unlock().await.expect("unlock");
 
     let mut names = (0..).map(|n| format!("free{n}"));
     let mut taken = Vec::new();
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let name = names.next().expect("endless");
         taken.push(other.try_lock(&name, TTL).await.expect("try").expect("free"));
     });
-    assert_eq!(bill.await, (2, 1));
+    assert_eq!(cost.await, (2, 1));
 }
 
 #[tokio::test]
@@ -148,43 +148,43 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
         eventually(Duration::from_secs(5), "the waiter watches", watching).await;
     }
     // A fixed sleep, because nothing may happen.
-    let bill = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
-    assert_eq!(bill.await, (0, 0), "nobody sends anything while waiting");
+    let cost = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
     let mut owner = held;
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         owner.unlock().await.expect("unlock");
         owner = turns.recv().await.expect("one is woken").expect("lock");
         assert!(owner.is_held() && turns.is_empty());
     });
-    assert_eq!(bill.await, (2, 1), "the delete, and one read by one waiter");
+    assert_eq!(cost.await, (2, 1), "the delete, and one read by one waiter");
 }
 
 #[tokio::test]
 async fn a_warm_campaign_and_resign_cost_two_requests_and_two_proposals_and_a_proclamation_one_and_one() {
     let server = Server::plain().await;
     let client = warm(&server).await;
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for n in 0..10 {
             let leadership = client.campaign("k", &n.to_string(), TTL).await.expect("campaign");
             leadership.resign().await.expect("resign");
         }
     });
-    assert_eq!(bill.await, (20, 20));
+    assert_eq!(cost.await, (20, 20));
     let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         for n in 0..10 {
             leadership.proclaim(&n.to_string()).await.expect("proclaim");
         }
     });
-    assert_eq!(bill.await, (10, 10));
-    let bill = least(&server, async || {
+    assert_eq!(cost.await, (10, 10));
+    let cost = least(&server, async || {
         for _ in 0..10 {
             assert!(client.leader("k").await.expect("leader").is_some());
             assert!(client.leader("nobody").await.expect("leader").is_none());
         }
     });
-    assert_eq!(bill.await, (20, 0), "who leads: one request, no proposal");
+    assert_eq!(cost.await, (20, 0), "querying the leader: one request, no proposal");
 }
 
 #[tokio::test]
@@ -193,30 +193,30 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
     let (client, other) = (warm(&server).await, warm(&server).await);
     let watchers = server.metrics().await.watchers();
     let mut observations = Vec::new();
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let mut observation = client.observe("k").expect("observe");
         assert_eq!(observation.next().await.expect("next"), None);
         observations.push(observation);
     });
-    assert_eq!(bill.await, (1, 0), "the read of what there is; the watch is a message on the stream");
+    assert_eq!(cost.await, (1, 0), "the read of what there is; the watch is a message on the stream");
     observations.truncate(1);
     let watched = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
     eventually(Duration::from_secs(5), "one watch", watched).await;
 
     let mut costs = Vec::new();
     for _ in 0..3 {
-        let (before, bill) = (server.metrics().await.sent_on("Watch"), Bill::open(&server).await);
+        let (before, cost) = (server.metrics().await.sent_on("Watch"), Meter::open(&server).await);
         let leadership = other.campaign("k", "me", TTL).await.expect("campaign");
         leadership.proclaim("me again").await.expect("proclaim");
         leadership.resign().await.expect("resign");
         for _ in 0..3 {
             observations[0].next().await.expect("next");
         }
-        let (requests, _) = bill.close(&server).await;
+        let (requests, _) = cost.close(&server).await;
         costs.push((server.metrics().await.sent_on("Watch") - before, requests));
     }
     // The leader's own key may be watched in the meantime, which costs another message.
-    assert_eq!(costs.into_iter().min(), Some((3, 3)), "coming, proclaiming, going; and the requests of that alone");
+    assert_eq!(costs.into_iter().min(), Some((3, 3)), "campaign, proclaim and resign, and no other requests");
 }
 
 #[tokio::test]
@@ -236,21 +236,21 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
     eventually(Duration::from_secs(20), "all wait", watching).await;
     // A fixed sleep, because nothing may happen.
-    let bill = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
-    assert_eq!(bill.await, (0, 0), "nobody sends anything while waiting");
+    let cost = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
-    let bill = Bill::open(&server).await;
+    let cost = Meter::open(&server).await;
     leader.resign().await.expect("resign");
     while !candidacy.is_leader() {
         candidacy.changed().await.expect("a state");
     }
-    assert_eq!(bill.close(&server).await, (2, 1), "the delete, and one read by one candidate");
+    assert_eq!(cost.close(&server).await, (2, 1), "the delete, and one read by one candidate");
     candidacy.resign().await.expect("resign");
     leader = turns.recv().await.expect("one is woken").expect("leads");
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         leader.resign().await.expect("resign");
         leader = turns.recv().await.expect("one is woken").expect("leads");
         assert!(leader.is_leader() && turns.is_empty());
     });
-    assert_eq!(bill.await, (2, 1));
+    assert_eq!(cost.await, (2, 1));
 }

@@ -6,7 +6,7 @@ use gocore_etcd_core::{LockOptions, OnceOptions};
 use gocore_etcd_tests::fixtures::SOON;
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Bill, TTL, least, warm};
+use crate::{Meter, TTL, least, warm};
 
 #[tokio::test]
 async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
@@ -14,10 +14,10 @@ async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
     let client = warm(&server).await;
     for options in [LockOptions::new().shared(true), LockOptions::new().limit(3)] {
         let _other = client.lock_with("k", TTL, options).await.expect("lock");
-        let bill = least(&server, async || {
+        let cost = least(&server, async || {
             client.lock_with("k", TTL, options).await.expect("lock").unlock().await.expect("unlock");
         });
-        assert_eq!(bill.await, (2, 2), "{options:?}");
+        assert_eq!(cost.await, (2, 2), "{options:?}");
     }
     assert_eq!(least(&server, async || drop(client.contenders("nobody").await.expect("list"))).await, (2, 0));
 }
@@ -42,19 +42,19 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
     eventually(SOON, "all waiters watch", watched).await;
     let is_quiet = async || {
-        let bill = Bill::open(&server).await;
+        let cost = Meter::open(&server).await;
         tokio::time::sleep(Duration::from_millis(200)).await;
-        (bill.close(&server).await == (0, 0)).then_some(())
+        (cost.close(&server).await == (0, 0)).then_some(())
     };
     // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. Those who must wait on read twice.
     for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
-        eventually(SOON, "nobody sends anything", is_quiet).await;
-        let bill = least(&server, async || {
+        eventually(SOON, "no client sends anything", is_quiet).await;
+        let cost = least(&server, async || {
             holders.remove(leaves).unlock().await.expect("unlock");
             holders.push(turns.recv().await.expect("the next").expect("lock"));
-            eventually(SOON, "nobody sends anything", is_quiet).await;
+            eventually(SOON, "no client sends anything", is_quiet).await;
         });
-        let (requests, proposals) = bill.await;
+        let (requests, proposals) = cost.await;
         assert!(requests <= most && proposals == 1, "holder {leaves}: {requests} requests, {proposals} proposals");
     }
 }
@@ -64,14 +64,14 @@ async fn a_run_costs_six_requests_and_four_proposals_and_a_started_period_one_re
     let server = Server::plain().await;
     let client = warm(&server).await;
     let mut dues = (1..).map(|second| OnceOptions::due(UNIX_EPOCH + Duration::from_secs(second)));
-    let bill = least(&server, async || {
+    let cost = least(&server, async || {
         let run = client.once_with("job", dues.next().expect("endless")).await.expect("once");
         run.expect("a new period").finish().await.expect("finish");
     });
-    assert_eq!(bill.await, (6, 4));
-    let bill = least(&server, async || {
+    assert_eq!(cost.await, (6, 4));
+    let cost = least(&server, async || {
         assert!(client.once_with("job", OnceOptions::due(UNIX_EPOCH)).await.expect("once").is_none());
     });
-    assert_eq!(bill.await, (1, 0));
+    assert_eq!(cost.await, (1, 0));
     assert_eq!(least(&server, async || drop(client.jobs().await.expect("jobs"))).await, (1, 0));
 }

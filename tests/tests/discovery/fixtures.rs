@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -79,8 +79,8 @@ impl Known {
         }
     }
 
-    /// Applies events until the instance [`END`] exists, and those that come together with it: after an interruption, the
-    /// watch returns removed instances last. The event of another instance shows that there are no more.
+    /// Applies events until the instance [`END`] exists, and those that come together with it: after an interruption,
+    /// the watch returns removed instances last. The event of another instance shows that there are no more.
     pub(crate) async fn until_end(&mut self, watch: &mut ServiceWatch, client: &Client) {
         while !self.instances.contains_key(END) {
             self.apply(next(watch).await);

@@ -9,8 +9,8 @@ use crate::fixtures::{client_of, delete, ids, instance, put, put_raw};
 async fn a_service_has_its_instances_by_id_and_those_of_a_longer_name_are_not_among_them() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let nobody = client.discover("shop").await.expect("discover");
-    assert!(nobody.instances.is_empty() && nobody.problems.is_empty() && nobody.revision > 0);
+    let empty = client.discover("shop").await.expect("discover");
+    assert!(empty.instances.is_empty() && empty.problems.is_empty() && empty.revision > 0);
     assert!(client.services().await.expect("services").is_empty());
 
     for (name, id) in [("shop", "b"), ("shop/cart", "c"), ("shopping", "d"), ("shop", "a")] {
@@ -30,7 +30,7 @@ async fn a_service_has_its_instances_by_id_and_those_of_a_longer_name_are_not_am
 }
 
 #[tokio::test]
-async fn entries_that_nobody_can_read_are_named_and_hide_nothing() {
+async fn malformed_entries_are_reported_and_hide_no_other() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     put(&client, &instance("a", "good", "h:1")).await;
@@ -68,7 +68,7 @@ async fn entries_that_nobody_can_read_are_named_and_hide_nothing() {
 }
 
 #[tokio::test]
-async fn a_name_that_cannot_be_is_refused_and_a_closed_client_says_so() {
+async fn an_invalid_name_is_refused_and_a_closed_client_fails_with_closed() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     for name in ["", "/", " / ", "a\0b", &"x".repeat(1025)] {

@@ -1,4 +1,4 @@
-//! The promises of service discovery, tested with a real etcd. Each file contains one group of promises.
+//! The guarantees of service discovery, tested with a real etcd. Each file contains one group of guarantees.
 
 mod fixtures;
 mod listing;

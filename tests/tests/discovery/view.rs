@@ -52,7 +52,7 @@ async fn a_view_waits_for_its_instances_and_follows_them() {
 }
 
 #[tokio::test]
-async fn while_etcd_is_away_the_last_instances_stay_and_age() {
+async fn while_etcd_is_unavailable_the_last_instances_stay_and_age() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, other) = (client([proxy.endpoint()]).await, client_of(&server).await);
@@ -63,7 +63,7 @@ async fn while_etcd_is_away_the_last_instances_stay_and_age() {
     proxy.cut();
     put(&other, &two).await;
     let aged = async || (view.age() > Duration::from_millis(200)).then_some(());
-    eventually(SOON, "it grows old", aged).await;
+    eventually(SOON, "its age increases", aged).await;
     assert_eq!((view.instances(), view.pick()), (vec![one.clone()], Some(one.clone())));
     assert!(timeout(SOON, view.wait_synced(1)).await.expect("at once").is_ok(), "it has what it needs");
     proxy.pass();
@@ -82,16 +82,16 @@ async fn a_view_ends_with_its_last_clone() {
     let clone = view.clone();
     drop(view);
     put(&client, &instance("a", "1", "h")).await;
-    timeout(SOON, clone.wait_synced(1)).await.expect("it goes on").expect("open");
+    timeout(SOON, clone.wait_synced(1)).await.expect("it continues").expect("open");
     drop(clone);
     assert_eq!(server.metrics().await.watchers(), 1, "somebody listens");
     drop(changes);
     let unwatched = async || (server.metrics().await.watchers() == 0).then_some(());
-    eventually(SOON, "nobody watches any more", unwatched).await;
+    eventually(SOON, "the watch is cancelled", unwatched).await;
 }
 
 #[tokio::test]
-async fn a_view_keeps_its_client_alive_and_closing_ends_who_waits() {
+async fn a_view_keeps_its_client_alive_and_closing_wakes_its_waiters() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     assert_eq!(client.service_view("/").expect_err("blank").kind(), ErrorKind::InvalidArgument);
@@ -119,11 +119,11 @@ async fn a_view_keeps_its_client_alive_and_closing_ends_who_waits() {
     }
     assert_eq!(client.service_view("a").expect_err("closed").kind(), ErrorKind::Closed);
     assert_eq!(view.instances(), [one], "what was known last");
-    eventually(SOON, "it grows old", async || (!view.age().is_zero()).then_some(())).await;
+    eventually(SOON, "its age increases", async || (!view.age().is_zero()).then_some(())).await;
 }
 
 #[tokio::test]
-async fn when_all_instances_lose_etcd_a_view_keeps_them_as_long_as_it_was_told() {
+async fn when_all_instances_lose_etcd_a_view_keeps_them_for_the_configured_time() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let all = ["1", "2", "3"].map(|id| instance("a", id, "h"));

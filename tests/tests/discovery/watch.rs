@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::fixtures::{Churn, Known, SOON, client, client_of, delete, instance, next, put, put_raw};
 
 #[tokio::test]
-async fn a_watch_tells_the_instances_that_are_there_then_each_change_and_nothing_of_longer_names() {
+async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_names() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let (one, two, moved) = (instance("a", "1", "h:1"), instance("a", "2", "h:2"), instance("a", "1", "h:9"));
@@ -78,21 +78,21 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
 }
 
 #[tokio::test]
-async fn a_watch_that_may_not_read_says_so_once_and_begins_when_it_may() {
+async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_granted() {
     let server = Server::restricted().await;
     let client = client_of_user(&server).await;
     let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
     let mut changes = view.changes();
-    let told = [
-        (timeout(SOON, watch.next()).await.expect("told").expect_err("it may not"), "discovery.watch"),
-        (timeout(SOON, view.wait_synced(0)).await.expect("told").expect_err("it may not"), "discovery.view"),
-        (timeout(SOON, changes.next()).await.expect("told").expect_err("it may not"), "discovery.view"),
+    let reported = [
+        (timeout(SOON, watch.next()).await.expect("in time").expect_err("no permission"), "discovery.watch"),
+        (timeout(SOON, view.wait_synced(0)).await.expect("in time").expect_err("no permission"), "discovery.view"),
+        (timeout(SOON, changes.next()).await.expect("in time").expect_err("no permission"), "discovery.view"),
     ];
-    for (error, op) in told {
+    for (error, op) in reported {
         assert_eq!((error.kind(), error.op()), (ErrorKind::PermissionDenied, op), "{error}");
     }
     let again = async { tokio::join!(watch.next(), changes.next()) };
-    assert!(timeout(Duration::from_millis(300), again).await.is_err(), "told once");
+    assert!(timeout(Duration::from_millis(300), again).await.is_err(), "reported once");
 
     server.grant(Permission::read_write("/go-core/").with_prefix()).await;
     let one = instance("a", "1", "h");

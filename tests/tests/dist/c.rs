@@ -50,7 +50,7 @@ fn by_cmake(user: &User, name: &str, how: &str, prefix: &Path) -> [PathBuf; 2] {
 }
 
 #[tokio::test]
-async fn the_archive_serves_c_and_cpp_wherever_it_lies() {
+async fn the_archive_works_for_c_and_cpp_in_any_directory() {
     if is_left_to_ci("the C library from its archive") {
         return;
     }
@@ -59,11 +59,11 @@ async fn the_archive_serves_c_and_cpp_wherever_it_lies() {
     let tree = user.unpacked(Platform::of_machine(), "anywhere");
     user.runs(user.command(by_pkg_config(&user, &tree.join("lib"))).arg(&endpoint)).await;
 
-    let by_hand = user.place("by-hand");
+    let manual = user.place("by-hand");
     let mut cc = user.command("cc");
     cc.arg(uses()).arg("-I").arg(tree.join("include")).arg(tree.join("lib/libgocore_etcd.a"));
-    succeeded(cc.args(["-pthread", "-ldl", "-lm", "-o"]).arg(&by_hand));
-    user.runs(user.command(by_hand).arg(&endpoint)).await;
+    succeeded(cc.args(["-pthread", "-ldl", "-lm", "-o"]).arg(&manual));
+    user.runs(user.command(manual).arg(&endpoint)).await;
 
     for program in by_cmake(&user, "found", "find_package(gocore_etcd REQUIRED)", &tree) {
         user.runs(user.command(program).arg(&endpoint)).await;
@@ -132,7 +132,7 @@ async fn the_packages_of_fedora_work_in_a_root_of_their_own() {
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     assert_eq!(packages.len(), 2, "{packages:?}");
     for package in packages {
-        // CMake unpacks them too, and is there already.
+        // CMake unpacks them too, and is installed already.
         succeeded(user.command("cmake").args(["-E", "tar", "xf"]).arg(package));
     }
     serves_below(&user, &user.place("usr"), "lib64").await;

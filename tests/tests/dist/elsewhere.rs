@@ -31,11 +31,11 @@ pub(crate) fn emulator() -> PathBuf {
     unpacked("qemu-user-static", "./usr/bin/qemu-aarch64-static").join("usr/bin/qemu-aarch64-static")
 }
 
-/// Whether this machine can run the packages of this platform, and has them. If not, this reports it. The quick packages
-/// that the tests build are not for Arm.
+/// Whether this machine can run the packages of this platform, and has them. If not, this reports it. The quick
+/// packages that the tests build are not for Arm.
 pub(crate) fn has(platform: Platform, what: &str) -> bool {
     if env::consts::ARCH != "x86_64" {
-        not_to_be_had(what, "this machine is no x86-64");
+        not_to_be_had(what, "this machine is not x86-64");
         return false;
     }
     let is_there = release().join(format!("{}.tar.gz", dist::name(platform))).exists();

@@ -1,7 +1,7 @@
 //! Installs the packages of a release as users do: outside the checkout, without Rust, from the built files alone.
 //!
-//! Without `GOCORE_ETCD_DIST`, the tests build quick packages for the platforms that they need. With it, they test those
-//! that `cargo xtask dist` has built in that directory.
+//! Without `GOCORE_ETCD_DIST`, the tests build quick packages for the platforms that they need. With it, they test
+//! those that `cargo xtask dist` has built in that directory.
 
 mod c;
 mod elsewhere;
@@ -22,7 +22,7 @@ use tempfile::TempDir;
 
 /// The checkout, which only the build may use.
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are in the workspace")
 }
 
 /// The directory with the packages.
@@ -42,7 +42,7 @@ fn release() -> &'static Path {
     &RELEASE
 }
 
-/// The files whose names end so.
+/// The files with this suffix.
 fn files(ending: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(release()).expect("the packages").flatten().map(|entry| entry.path());
     let mut files: Vec<_> = entries.filter(|path| path.to_string_lossy().ends_with(ending)).collect();

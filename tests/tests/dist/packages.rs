@@ -36,9 +36,9 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     // On a machine with glibc, it cannot read wheels for musl.
     for wheel in files(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
         let wheel = wheel.to_str().expect("text");
-        let said = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
-        let is_right = (17..=28).any(|minor| said.contains(&format!("\"manylinux_2_{minor}_")));
-        assert!(is_right, "{wheel}: {said}");
+        let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
+        let is_right = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));
+        assert!(is_right, "{wheel}: {output}");
     }
 }
 

@@ -41,7 +41,7 @@ async fn the_program_in_every_archive_runs() {
             holds_a_lock(&user, user.command(program));
             bash_completes(&user, &tree);
         } else {
-            // The emulator lacks a system call that `lock` needs to watch over its command.
+            // The emulator lacks a system call that `lock` needs to supervise its command.
             let mut run = user.command(emulator());
             succeeded(run.arg(program).args(["--endpoints", &user.server.endpoint(), "locks"]));
         }

@@ -26,7 +26,7 @@ async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names(
 }
 
 #[tokio::test]
-async fn an_identity_of_any_text_comes_through() {
+async fn any_string_is_a_valid_identity() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let all: String = ('\u{1}'..=char::MAX).step_by(97).collect();

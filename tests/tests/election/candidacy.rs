@@ -58,7 +58,7 @@ async fn a_candidacy_that_is_resigned_or_dropped_while_it_waits_leaves_the_queue
 }
 
 #[tokio::test]
-async fn a_leader_of_a_dropped_candidacy_resigns_unless_somebody_has_its_leadership() {
+async fn a_dropped_candidacy_resigns_unless_its_leadership_is_still_referenced() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let mut candidacy = ours.candidacy("k", "me", TTL).expect("candidacy");
@@ -75,7 +75,7 @@ async fn a_leader_of_a_dropped_candidacy_resigns_unless_somebody_has_its_leaders
 }
 
 #[tokio::test]
-async fn a_candidacy_whose_leadership_or_place_is_taken_away_says_lost_and_queues_again() {
+async fn a_candidacy_whose_key_is_deleted_reports_lost_and_queues_again() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut candidacy = ours.candidacy("k", "me", TTL).expect("candidacy");
@@ -99,7 +99,7 @@ async fn a_candidacy_whose_leadership_or_place_is_taken_away_says_lost_and_queue
 }
 
 #[tokio::test]
-async fn a_candidacy_that_is_cut_off_says_lost_within_its_ttl_and_leads_as_soon_as_etcd_is_back() {
+async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_soon_as_etcd_is_back() {
     let server = Server::plain().await;
     let (proxy, etcd) = (Proxy::start(server.address()), server.client().await);
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(1));
@@ -115,17 +115,17 @@ async fn a_candidacy_that_is_cut_off_says_lost_within_its_ttl_and_leads_as_soon_
 
     proxy.cut();
     let resigned = timeout(Duration::from_secs(3), resigns.resign()).await.expect("within the request timeout");
-    let error = resigned.expect_err("etcd is away");
+    let error = resigned.expect_err("etcd is unavailable");
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     assert_eq!(resigns.state(), CandidacyState::Resigned);
     for candidacy in [&mut leads, &mut waits] {
         assert_eq!(state(candidacy).await, CandidacyState::Lost);
         assert!(!candidacy.is_leader());
     }
-    let mut begun = ours.candidacy("begun", "me", TTL).expect("it begins while etcd is away");
+    let mut begun = ours.candidacy("begun", "me", TTL).expect("it begins while etcd is unavailable");
     assert_eq!(state(&mut begun).await, WAITING);
-    let given_up = ours.candidacy("given up", "me", TTL).expect("it begins too");
-    given_up.resign().await.expect("there is nothing to resign, so nothing asks etcd");
+    let abandoned = ours.candidacy("given up", "me", TTL).expect("it begins too");
+    abandoned.resign().await.expect("there is nothing to resign, so nothing asks etcd");
     etcd.kv_client().delete("/go-core/elections/other/x", None).await.expect("delete");
     proxy.pass();
     assert!(until_leading(&mut leads).await > first);
@@ -134,7 +134,7 @@ async fn a_candidacy_that_is_cut_off_says_lost_within_its_ttl_and_leads_as_soon_
 }
 
 #[tokio::test]
-async fn closing_the_client_ends_a_candidacy_and_says_so() {
+async fn closing_the_client_ends_a_candidacy_with_closed() {
     let server = Server::plain().await;
     let (ours, other) = (client_of(&server).await, client_of(&server).await);
     let mut leading = ours.candidacy("k", "me", TTL).expect("candidacy");
@@ -147,8 +147,8 @@ async fn closing_the_client_ends_a_candidacy_and_says_so() {
         while state(candidacy).await != CandidacyState::Resigned {}
         assert_eq!(candidacy.changed().await.expect_err("ended").kind(), ErrorKind::Closed);
     }
-    let nobody = async || other.leader("k").await.expect("leader").is_none().then_some(());
-    eventually(SOON, "everything was given back", nobody).await;
+    let has_no_leader = async || other.leader("k").await.expect("leader").is_none().then_some(());
+    eventually(SOON, "everything was released", has_no_leader).await;
 }
 
 #[tokio::test]

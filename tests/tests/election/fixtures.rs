@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of, keys};
 
-/// Much longer than every limit here, so that nothing happens because a lease expires.
+/// Much longer than every timeout here, so that nothing happens because a lease expires.
 pub(crate) const TTL: Duration = Duration::from_secs(30);
 
 /// A task that campaigns.
@@ -41,7 +41,7 @@ pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, val
     etcd.kv_client().put(key, value, Some(options)).await.expect("a put on the healthy path");
 }
 
-/// The next leader that an observer sees. None means that nobody leads.
+/// The next leader that an observer sees. None means that there is no leader.
 pub(crate) async fn seen(observation: &mut Observation) -> Option<Leader> {
     timeout(SOON, observation.next()).await.expect("a change").expect("a leader or none")
 }

@@ -1,5 +1,5 @@
-//! The promises that only elections have, tested with a real etcd. Each file contains one group of promises. What they
-//! share with locks is tested in `tests/tests/contender`.
+//! The guarantees that only elections have, tested with a real etcd. Each file contains one group of guarantees. What
+//! they share with locks is tested in `tests/tests/contender`.
 
 mod basics;
 mod candidacy;

@@ -1,5 +1,5 @@
-//! Observers see every leader in order, including "no leader". Slow observers, and keys that are no candidates, are tested
-//! in `core/src/election/observation/candidate_queue`.
+//! Observers see every leader in order, including "no leader". Slow observers, and keys that are no candidates, are
+//! tested in `core/src/election/observation/candidate_queue`.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::fixtures::{SOON, TTL, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates};
 
 #[tokio::test]
-async fn an_observer_sees_nobody_before_any_candidate_ever_was_then_each_leader_and_nobody_after_the_last() {
+async fn an_observer_sees_no_leader_then_each_leader_then_no_leader() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut observation = other.observe("k").expect("observe");
@@ -32,7 +32,7 @@ async fn an_observer_sees_nobody_before_any_candidate_ever_was_then_each_leader_
 }
 
 #[tokio::test]
-async fn an_observer_tells_whether_its_picture_is_current() {
+async fn an_observer_reports_whether_it_is_current() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, other) = (client_of(&server).await, client([proxy.endpoint()]).await);
@@ -52,18 +52,18 @@ async fn an_observer_tells_whether_its_picture_is_current() {
 }
 
 #[tokio::test]
-async fn an_identity_that_is_no_text_is_malformed_and_later_changes_are_seen() {
+async fn an_identity_that_is_not_utf8_is_malformed_and_later_changes_are_seen() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     put(&etcd, "/go-core/elections/k/x", b"\xff".as_slice(), 0).await;
     let waiting = campaigning(&ours, "k", "me", TTL);
     until_candidates(&etcd, "k", 2).await;
     let mut observation = ours.observe("k").expect("observe");
-    let observed = timeout(SOON, observation.next()).await.expect("told");
-    for error in [observed.expect_err("no text"), ours.leader("k").await.expect_err("no text")] {
+    let observed = timeout(SOON, observation.next()).await.expect("in time");
+    for error in [observed.expect_err("not UTF-8"), ours.leader("k").await.expect_err("not UTF-8")] {
         assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/elections/k/x")));
     }
-    assert!(!waiting.is_finished(), "whatever it says, it leads");
+    assert!(!waiting.is_finished(), "it leads despite its malformed identity");
     put(&etcd, "/go-core/elections/k/x", "text", 0).await;
     assert_eq!(seen(&mut observation).await.expect("a leader").identity, "text");
 }

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::fixtures::{SOON, TTL, seen, until_leading};
 
 #[tokio::test]
-async fn who_may_not_is_told_so_once_and_goes_on_when_it_may() {
+async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_is_granted() {
     let server = Server::restricted().await;
     let client = client_of_user(&server).await;
     let mut observation = client.observe("k").expect("observe");
@@ -20,14 +20,14 @@ async fn who_may_not_is_told_so_once_and_goes_on_when_it_may() {
 
     denied(client.campaign("k", "me", TTL).await.expect_err("campaign"));
     denied(client.leader("k").await.expect_err("leader"));
-    denied(timeout(SOON, observation.next()).await.expect("told").expect_err("observe"));
-    assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "told once");
-    let mut told = Vec::new();
+    denied(timeout(SOON, observation.next()).await.expect("in time").expect_err("observe"));
+    assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "reported once");
+    let mut reported = Vec::new();
     while let Ok(news) = timeout(Duration::from_millis(500), candidacy.changed()).await {
-        told.push(news.map_err(|error| error.kind()));
+        reported.push(news.map_err(|error| error.kind()));
     }
-    told.sort_by_key(Result::is_ok);
-    assert_eq!(told, [Err(ErrorKind::PermissionDenied), Ok(CandidacyState::Waiting { place: None })], "once each");
+    reported.sort_by_key(Result::is_ok);
+    assert_eq!(reported, [Err(ErrorKind::PermissionDenied), Ok(CandidacyState::Waiting { place: None })], "once each");
 
     server.grant(Permission::read_write("/go-core/").with_prefix()).await;
     let token = until_leading(&mut candidacy).await;

@@ -1,4 +1,4 @@
-//! A leader proclaims another identity. `tests/contender/cluster.rs` has proclamations that come late.
+//! A leader proclaims another identity. The simulation's scenario `late` has delayed proclamations.
 
 use std::time::Duration;
 
@@ -63,7 +63,7 @@ async fn a_proclamation_dropped_at_any_await_is_settled_by_the_next() {
 }
 
 #[tokio::test]
-async fn a_proclamation_whose_answer_is_lost_is_settled_by_itself_or_by_the_next() {
+async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_next() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(3));

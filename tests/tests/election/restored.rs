@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use crate::fixtures::{SOON, TTL, client_of, seen, seen_pair};
 
 #[tokio::test]
-async fn an_observer_of_a_restored_cluster_begins_anew_and_sees_who_leads_there() {
+async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
     let mut server = Server::plain().await;
     let (ours, other) = (client_of(&server).await, client_of(&server).await);
     let first = ours.campaign("k", "first", TTL).await.expect("campaign");

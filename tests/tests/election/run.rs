@@ -16,7 +16,7 @@ use crate::fixtures::{SOON, TTL, campaigning, candidates, client_of, outcome, un
 struct Running(Arc<AtomicU32>);
 
 impl Running {
-    fn begin(count: &Arc<AtomicU32>) -> Running {
+    fn start(count: &Arc<AtomicU32>) -> Running {
         count.fetch_add(1, Ordering::SeqCst);
         Running(count.clone())
     }
@@ -29,7 +29,7 @@ impl Drop for Running {
 }
 
 #[tokio::test]
-async fn work_that_breaks_resigns_and_gives_its_value_and_work_that_continues_lets_others_lead() {
+async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_lets_others_lead() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut turns = Vec::new();
@@ -54,7 +54,7 @@ async fn work_that_breaks_resigns_and_gives_its_value_and_work_that_continues_le
 }
 
 #[tokio::test]
-async fn work_is_stopped_when_the_leadership_is_lost_and_begun_again_until_the_client_closes() {
+async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_client_closes() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let (begun, mut begins) = mpsc::unbounded_channel();
@@ -63,9 +63,9 @@ async fn work_is_stopped_when_the_leadership_is_lost_and_begun_again_until_the_c
         let (ours, begun, running) = (ours.clone(), begun.clone(), running.clone());
         tokio::spawn(async move {
             let work = |leadership: Arc<Leadership>| {
-                let (begun, running) = (begun.clone(), Running::begin(&running));
+                let (begun, running) = (begun.clone(), Running::start(&running));
                 async move {
-                    begun.send(leadership.token()).expect("the test goes on");
+                    begun.send(leadership.token()).expect("the test continues");
                     let _running = running;
                     std::future::pending::<ControlFlow<()>>().await
                 }
@@ -76,18 +76,18 @@ async fn work_is_stopped_when_the_leadership_is_lost_and_begun_again_until_the_c
     let task = run("k");
     let mut last = 0;
     for round in 0..3 {
-        let token = timeout(SOON, begins.recv()).await.expect("begun").expect("the work goes on");
+        let token = timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
         assert!(token > last && running.load(Ordering::SeqCst) == 1, "round {round}");
         last = token;
         etcd.kv_client().delete(candidates(&etcd, "k").await[0].as_str(), None).await.expect("delete");
     }
-    timeout(SOON, begins.recv()).await.expect("begun").expect("the work goes on");
+    timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
     task.abort();
     until_candidates(&etcd, "k", 0).await;
     eventually(SOON, "the work was dropped", async || (running.load(Ordering::SeqCst) == 0).then_some(())).await;
 
     let task = run("closed");
-    timeout(SOON, begins.recv()).await.expect("begun").expect("the work goes on");
+    timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
     ours.close().await.expect("close");
     let ended = timeout(SOON, task).await.expect("ends").expect("no panic");
     assert_eq!(ended.expect_err("closed").kind(), ErrorKind::Closed);
@@ -107,7 +107,7 @@ async fn work_that_resigns_by_itself_is_not_stopped() {
 }
 
 #[tokio::test]
-async fn work_that_is_to_begin_again_does_not_queue_behind_itself_when_it_could_not_resign() {
+async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_millis(500));
@@ -121,15 +121,15 @@ async fn work_that_is_to_begin_again_does_not_queue_behind_itself_when_it_could_
             if kept.lock().expect("not poisoned").len() == 2 {
                 return ControlFlow::Break(());
             }
-            // From here on nothing is forwarded, so the resignation gets no answer.
+            // From here on nothing is forwarded, so the resignation gets no response.
             proxy.black_hole();
             ControlFlow::Continue(())
         }
     });
     let heal = async {
-        let given_back =
+        let released =
             async || kept.lock().expect("not poisoned").first().is_some_and(|first| !first.is_leader()).then_some(());
-        eventually(SOON, "it resigns", given_back).await;
+        eventually(SOON, "it resigns", released).await;
         tokio::time::sleep(Duration::from_millis(700)).await;
         proxy.pass();
         std::future::pending().await
@@ -141,7 +141,7 @@ async fn work_that_is_to_begin_again_does_not_queue_behind_itself_when_it_could_
 }
 
 #[tokio::test]
-async fn an_error_of_the_work_resigns_and_comes_out_unless_the_leadership_was_lost_before() {
+async fn an_error_of_the_work_resigns_and_is_returned_unless_the_leadership_was_lost_before() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let mut turns = 0;
@@ -159,7 +159,7 @@ async fn an_error_of_the_work_resigns_and_comes_out_unless_the_leadership_was_lo
     });
     let error = timeout(SOON, Box::pin(run)).await.expect("ends").expect_err("the work's own");
     assert!(error.is::<std::num::ParseIntError>(), "{error}");
-    assert_eq!((turns, candidates(&etcd, "k").await), (2, vec![]), "begun again once, and resigned");
+    assert_eq!((turns, candidates(&etcd, "k").await), (2, vec![]), "restarted once, and resigned");
     let refused = ours.run_as_leader_fallible("", "me", TTL, async |_| Ok(ControlFlow::Break(())));
     assert_eq!(refused.await.map_err(|error: gocore_etcd_core::Error| error.kind()), Err(ErrorKind::InvalidArgument));
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::documents;
 
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are in the workspace")
 }
 
 /// The text of a document without its code blocks.

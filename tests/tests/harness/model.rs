@@ -9,12 +9,12 @@ use gocore_etcd_tests::fixtures::as_user;
 use gocore_etcd_tests::{Auth, Etcd, Server, ServerOptions, conformance, skip};
 
 #[tokio::test]
-async fn etcd_answers_as_the_model() {
+async fn etcd_responds_like_the_model() {
     conforms(Etcd::find().clone()).await;
 }
 
 #[tokio::test]
-async fn older_etcds_answer_as_the_model() {
+async fn older_etcds_respond_like_the_model() {
     let what = "the model of etcd, compared with older versions";
     if skip::is_omitted(what) {
         return;
@@ -34,8 +34,8 @@ async fn conforms(etcd: Etcd) {
 async fn without_users(etcd: Etcd) {
     let version = etcd.version;
     let server = Server::start(ServerOptions::new().etcd(etcd)).await;
-    let answers = Box::pin(conformance::answers(server.client().await)).await;
-    compare(&answers, include_str!("../../src/conformance/answers.txt"), "GOCORE_ETCD_ANSWERS", version);
+    let responses = Box::pin(conformance::responses(server.client().await)).await;
+    compare(&responses, include_str!("../../src/conformance/responses.txt"), "GOCORE_ETCD_ANSWERS", version);
 }
 
 async fn with_users(etcd: Etcd) {
@@ -43,16 +43,16 @@ async fn with_users(etcd: Etcd) {
     let auth = Auth::simple(Duration::from_secs(1));
     let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;
     let worker = Client::connect(as_user([server.endpoint()], &auth)).await.expect("the user may connect");
-    let nobody = Client::connect(ClientConfig::new([server.endpoint()]).lazy(true)).await.expect("it is lazy");
-    let answers = Box::pin(conformance::answers_to_users(worker.raw(), nobody.raw())).await;
-    let expected = include_str!("../../src/conformance/answers_to_users.txt");
-    compare(&answers, expected, "GOCORE_ETCD_ANSWERS_TO_USERS", version);
+    let anonymous = Client::connect(ClientConfig::new([server.endpoint()]).lazy(true)).await.expect("it is lazy");
+    let responses = Box::pin(conformance::responses_with_auth(worker.raw(), anonymous.raw())).await;
+    let expected = include_str!("../../src/conformance/responses_with_auth.txt");
+    compare(&responses, expected, "GOCORE_ETCD_ANSWERS_TO_USERS", version);
 }
 
-/// Also writes the answers to the file that the variable names, for whoever changes the requests.
-fn compare(answers: &str, expected: &str, file: &str, version: Version) {
+/// Also writes the responses to the file that the variable names, for whoever changes the requests.
+fn compare(responses: &str, expected: &str, file: &str, version: Version) {
     if let Some(file) = std::env::var_os(file) {
-        std::fs::write(file, answers).expect("the file is written");
+        std::fs::write(file, responses).expect("the file is written");
     }
-    conformance::compare(answers, expected).unwrap_or_else(|why| panic!("etcd {version}: {why}"));
+    conformance::compare(responses, expected).unwrap_or_else(|why| panic!("etcd {version}: {why}"));
 }

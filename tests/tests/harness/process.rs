@@ -27,9 +27,9 @@ async fn an_agent_takes_commands_and_reports_events() {
 
 /// Whatever an agent does instead of answering, the failure shows its last lines.
 #[tokio::test]
-async fn an_agent_that_dies_hangs_or_prints_rubbish_is_named_with_its_last_lines() {
+async fn the_failure_of_an_agent_that_exits_hangs_or_prints_garbage_shows_its_last_lines() {
     let table = [
-        ("echo before >&2; exit 3", "the agent ended without `answer`"),
+        ("echo before >&2; exit 3", "the agent exited without `answer`"),
         ("echo before; exec sleep 60", "no `answer` within 1s"),
         (r"echo before; printf '\377 rubbish\n'; exec sleep 60", "\u{fffd} rubbish"),
     ];

@@ -28,16 +28,16 @@ async fn connect(proxy: &Proxy) -> TcpStream {
     timeout(LONG, TcpStream::connect(proxy.address())).await.expect("in time").expect("connected")
 }
 
-async fn says(stream: &mut TcpStream, byte: u8) {
+async fn send(stream: &mut TcpStream, byte: u8) {
     stream.write_all(&[byte]).await.unwrap();
 }
 
-async fn hears(stream: &mut TcpStream, byte: u8) {
-    let heard = timeout(LONG, stream.read_u8()).await.expect("in time").expect("a byte");
-    assert_eq!(heard, byte);
+async fn receive(stream: &mut TcpStream, byte: u8) {
+    let received = timeout(LONG, stream.read_u8()).await.expect("in time").expect("a byte");
+    assert_eq!(received, byte);
 }
 
-async fn hears_nothing(stream: &mut TcpStream) {
+async fn receives_nothing(stream: &mut TcpStream) {
     assert!(timeout(SHORT, stream.read_u8()).await.is_err(), "something came through");
 }
 
@@ -47,50 +47,50 @@ async fn everything_passes_and_is_counted() {
     let mut stream = connect(&proxy).await;
     let sent: Vec<u8> = (0..3_000_000).map(|i| i as u8).collect();
     let (mut from, mut to) = stream.split();
-    let mut heard = vec![0; sent.len()];
-    let (wrote, read) = tokio::join!(to.write_all(&sent), from.read_exact(&mut heard));
+    let mut received = vec![0; sent.len()];
+    let (wrote, read) = tokio::join!(to.write_all(&sent), from.read_exact(&mut received));
     wrote.unwrap();
     read.unwrap();
-    assert!(heard == sent);
+    assert!(received == sent);
     let traffic = proxy.traffic();
     assert_eq!((traffic.accepted, traffic.open), (1, 1));
     assert_eq!((traffic.requested, traffic.answered), (3_000_000, 3_000_000));
     stream.shutdown().await.unwrap();
-    assert_eq!(stream.read(&mut heard).await.unwrap(), 0, "the end passes too");
+    assert_eq!(stream.read(&mut received).await.unwrap(), 0, "the end passes too");
     eventually(LONG, "the connection is over", async || (proxy.traffic().open == 0).then_some(())).await;
 }
 
 #[tokio::test]
-async fn refused_are_only_the_new() {
+async fn refusing_affects_only_new_connections() {
     let proxy = echo().await;
     let mut old = connect(&proxy).await;
-    says(&mut old, 0).await;
-    hears(&mut old, 0).await;
+    send(&mut old, 0).await;
+    receive(&mut old, 0).await;
     proxy.refuse();
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
-    says(&mut old, 1).await;
-    hears(&mut old, 1).await;
+    send(&mut old, 1).await;
+    receive(&mut old, 1).await;
     proxy.pass();
-    says(&mut connect(&proxy).await, 1).await;
+    send(&mut connect(&proxy).await, 1).await;
 }
 
 #[tokio::test]
-async fn a_black_hole_is_silent_and_gives_back_what_it_held() {
+async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
     let proxy = echo().await;
     let mut old = connect(&proxy).await;
-    says(&mut old, 1).await;
-    hears(&mut old, 1).await;
+    send(&mut old, 1).await;
+    receive(&mut old, 1).await;
     proxy.black_hole();
     let before = proxy.traffic();
-    says(&mut old, 2).await;
-    hears_nothing(&mut old).await;
+    send(&mut old, 2).await;
+    receives_nothing(&mut old).await;
     assert!(timeout(SHORT, TcpStream::connect(proxy.address())).await.is_err(), "a black hole answered a SYN");
     assert_eq!(proxy.traffic(), before);
     proxy.pass();
-    hears(&mut old, 2).await;
+    receive(&mut old, 2).await;
     let mut new = connect(&proxy).await;
-    says(&mut new, 3).await;
-    hears(&mut new, 3).await;
+    send(&mut new, 3).await;
+    receive(&mut new, 3).await;
     assert_eq!(proxy.traffic().accepted, 2, "our own plug counts as a connection");
 }
 
@@ -98,19 +98,19 @@ async fn a_black_hole_is_silent_and_gives_back_what_it_held() {
 async fn a_cut_resets_all_and_refuses() {
     let proxy = echo().await;
     let mut old = connect(&proxy).await;
-    says(&mut old, 1).await;
-    hears(&mut old, 1).await;
+    send(&mut old, 1).await;
+    receive(&mut old, 1).await;
     proxy.cut();
     let reset = timeout(LONG, old.read_u8()).await.expect("at once").unwrap_err();
     assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
     proxy.pass();
     let mut new = connect(&proxy).await;
-    says(&mut new, 2).await;
-    hears(&mut new, 2).await;
+    send(&mut new, 2).await;
+    receive(&mut new, 2).await;
     proxy.drop_connections();
     assert_eq!(new.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
-    says(&mut connect(&proxy).await, 3).await;
+    send(&mut connect(&proxy).await, 3).await;
 }
 
 #[tokio::test]
@@ -118,16 +118,16 @@ async fn one_direction_can_be_held() {
     let proxy = echo().await;
     let mut stream = connect(&proxy).await;
     proxy.hold_answers();
-    says(&mut stream, 1).await;
+    send(&mut stream, 1).await;
     eventually(LONG, "it got there", async || (proxy.traffic().requested == 1).then_some(())).await;
-    hears_nothing(&mut stream).await;
+    receives_nothing(&mut stream).await;
     assert_eq!((proxy.traffic().requested, proxy.traffic().answered), (1, 0));
     proxy.hold_requests();
-    hears(&mut stream, 1).await;
-    says(&mut stream, 2).await;
-    hears_nothing(&mut stream).await;
+    receive(&mut stream, 1).await;
+    send(&mut stream, 2).await;
+    receives_nothing(&mut stream).await;
     proxy.pass();
-    hears(&mut stream, 2).await;
+    receive(&mut stream, 2).await;
 }
 
 #[tokio::test]
@@ -137,12 +137,12 @@ async fn a_delay_is_kept_in_both_directions() {
     proxy.delay(Duration::from_millis(100));
     let begun = Instant::now();
     for byte in 0..10 {
-        says(&mut stream, byte).await;
+        send(&mut stream, byte).await;
     }
     for byte in 0..10 {
-        hears(&mut stream, byte).await;
+        receive(&mut stream, byte).await;
     }
     let took = begun.elapsed();
     assert!(took >= Duration::from_millis(200), "{took:?}");
-    assert!(took < Duration::from_millis(1500), "bytes are under way together: {took:?}");
+    assert!(took < Duration::from_millis(1500), "bytes are in transit together: {took:?}");
 }

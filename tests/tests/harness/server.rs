@@ -7,7 +7,7 @@ const SHORT: Duration = Duration::from_millis(300);
 const LONG: Duration = Duration::from_secs(10);
 
 #[tokio::test]
-async fn a_frozen_server_accepts_and_says_nothing_until_it_is_thawed() {
+async fn a_frozen_server_accepts_connections_and_is_silent_until_it_is_thawed() {
     let server = Server::plain().await;
     let client = server.client().await;
     server.freeze();
@@ -34,7 +34,7 @@ async fn a_restart_keeps_the_data_and_the_ports() {
 }
 
 #[tokio::test]
-async fn a_backup_that_is_put_back_is_the_store_of_then_and_one_founded_anew_is_another_cluster() {
+async fn a_restored_server_has_the_data_of_the_backup_and_a_reset_one_is_another_cluster() {
     let mut server = Server::plain().await;
     let client = server.client().await;
     let put = async |key: &str| {

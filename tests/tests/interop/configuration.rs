@@ -35,7 +35,8 @@ const VALUES: &str = r##"{
     "lost": {"last_lines": "a\n\n", "float": 1000.0, "minus_zero": -0.0, "map": {}}
 }"##;
 
-/// Values that the Go package changes when it saves them: newlines at the end of a text, whole floats, -0.0, and empty maps.
+/// Values that the Go package changes when it saves them: newlines at the end of a string, floats without a fraction,
+/// -0.0, and empty maps.
 const LOST: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
 
 #[tokio::test]
@@ -86,8 +87,8 @@ async fn every_kind_of_value(pair: Pair) {
     );
 }
 
-/// More values than the 128 operations that etcd accepts in one transaction without nesting. The Go package deletes the old
-/// document, and then cannot save the new one.
+/// More values than the 128 operations that etcd accepts in one transaction without nesting. The Go package deletes the
+/// old document, and then cannot save the new one.
 async fn many_values(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     save(&mut first, r#"{"old": 1}"#).await;
@@ -114,11 +115,11 @@ async fn watched(pair: Pair) {
     for n in 1..=last {
         save(&mut first, &document(n)).await;
     }
-    let mut told = 0;
-    while told < last {
+    let mut reported = 0;
+    while reported < last {
         let seen = flat(&second.expect("config", SOON).await.body["document"]);
-        let n = (told..=last).find(|n| seen == flat(&document(*n).into()));
-        told = n.unwrap_or_else(|| panic!("after document {told} it tells {seen:?}"));
+        let n = (reported..=last).find(|n| seen == flat(&document(*n).into()));
+        reported = n.unwrap_or_else(|| panic!("after document {reported} it reports {seen:?}"));
     }
 }
 

@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::fleet::{self, CALM, EXPIRED, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |pair| in_turn(pair).boxed_local()),
@@ -48,7 +48,7 @@ async fn in_turn(pair: Pair) {
         agents.push(pair.start(program).await);
     }
     for (before, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
-        campaign(agent, identity, CALM);
+        campaign(agent, identity, LONG_TTL);
         pair.until_keys("elections/k", before + 1).await;
     }
     let mut resigned = Duration::ZERO;
@@ -69,7 +69,7 @@ async fn leader_killed(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     campaign(&mut first, "first", SHORT);
     first.expect("leading", SOON).await;
-    campaign(&mut second, "second", CALM);
+    campaign(&mut second, "second", LONG_TTL);
     pair.until_keys("elections/k", 2).await;
     let killed = clock::boottime();
     first.kill();
@@ -81,12 +81,12 @@ async fn leader_killed(pair: Pair) {
 /// only in this way, because it must have led itself.
 async fn key_deleted(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
-    campaign(&mut first, "first", CALM);
+    campaign(&mut first, "first", LONG_TTL);
     let key = first.expect("leading", SOON).await;
     assert!(key.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
     ask(&mut first, json!({"do": "observe", "key": "k"}));
     assert_eq!(observed(&mut first).await, "first");
-    campaign(&mut second, "second", CALM);
+    campaign(&mut second, "second", LONG_TTL);
     pair.until_keys("elections/k", 2).await;
 
     let etcd = pair.server.client().await;
@@ -101,10 +101,10 @@ async fn key_deleted(pair: Pair) {
     let leads = answer(&mut first, json!({"do": "is_leader"}), "leads").await.body["leads"].clone();
 
     resign(&mut second).await;
-    campaign(&mut second, "again", CALM);
+    campaign(&mut second, "again", LONG_TTL);
     let next = observed(&mut first).await;
     if is_go(pair.first) {
-        // It does not notice that its key was deleted, and never tells an observer that nobody leads.
+        // It does not notice that its key was deleted, and never reports to an observer that there is no leader.
         assert_eq!((leads, next), (json!(true), json!("again")), "a defect of the Go package has gone");
         return;
     }

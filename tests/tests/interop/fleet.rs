@@ -13,18 +13,18 @@ use futures_util::{FutureExt, StreamExt};
 use gocore_etcd_tests::agents::{Built, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::{Event, LastLines};
-use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, not_run, not_to_be_had, story};
+use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, not_run, skip_unsupported};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-/// The limit for things that normally happen at once, on a machine that is busy with other tests.
+/// The timeout for things that normally happen at once, on a machine that is busy with other tests.
 pub(crate) const SOON: Duration = Duration::from_secs(60);
 /// A TTL that does not expire while a scenario runs.
-pub(crate) const CALM: Duration = Duration::from_secs(60);
+pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 /// A short TTL, for scenarios that wait until it has expired.
 pub(crate) const SHORT: Duration = Duration::from_secs(2);
-/// The limit for things that happen after [`SHORT`] has expired.
+/// The timeout for things that happen after [`SHORT`] has expired.
 pub(crate) const EXPIRED: Duration = Duration::from_secs(40);
 /// The maximum duration of a scenario.
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -32,7 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 /// Limits how many scenarios run at the same time. They mostly wait, but each starts two to four processes.
 static AT_A_TIME: Semaphore = Semaphore::const_new(8);
 
-/// The name of a promise, and its test.
+/// The name of a guarantee, and its test.
 pub(crate) type Scenario = (&'static str, fn(Pair) -> LocalBoxFuture<'static, ()>);
 
 /// The two programs of a scenario, their server and their prefix in etcd.
@@ -42,7 +42,7 @@ pub(crate) struct Pair {
     pub(crate) server: Arc<Server>,
     pub(crate) prefix: String,
     /// The last lines of each program that was started.
-    said: Arc<Mutex<Vec<(Language, LastLines)>>>,
+    output: Arc<Mutex<Vec<(Language, LastLines)>>>,
 }
 
 impl Pair {
@@ -53,7 +53,7 @@ impl Pair {
 
     pub(crate) async fn start_at(&self, program: &Program, endpoint: String) -> Agent {
         let mut agent = program.start(&self.prefix, &[endpoint]);
-        self.said.lock().unwrap_or_else(PoisonError::into_inner).push((program.language, agent.last_lines()));
+        self.output.lock().unwrap_or_else(PoisonError::into_inner).push((program.language, agent.last_lines()));
         agent.expect("connected", SOON).await;
         agent
     }
@@ -61,7 +61,7 @@ impl Pair {
     /// Waits until there are `count` keys below `{prefix}/{place}/`.
     pub(crate) async fn until_keys(&self, place: &str, count: usize) {
         let (etcd, place) = (self.server.client().await, format!("{}/{place}/", self.prefix));
-        let there = async || (story::keys(&etcd, &place).await.len() == count).then_some(());
+        let there = async || (fixtures::keys(&etcd, &place).await.len() == count).then_some(());
         eventually(SOON, &format!("{count} keys below {place}"), there).await;
     }
 
@@ -87,7 +87,7 @@ pub(crate) fn ask(agent: &mut Agent, command: Value) {
     agent.send(&command).expect("the agent listens");
 }
 
-/// Gives an agent a command and waits for its answer.
+/// Gives an agent a command and waits for its response.
 pub(crate) async fn answer(agent: &mut Agent, command: Value, event: &str) -> Event {
     ask(agent, command);
     agent.expect(event, SOON).await
@@ -98,8 +98,8 @@ pub(crate) async fn settled(agent: &mut Agent) {
     answer(agent, json!({"do": "is_held"}), "held").await;
 }
 
-/// Runs all scenarios: on the newest etcd with a program of the Go package, as the first and as the second one, and on older
-/// versions with two programs of this library.
+/// Runs all scenarios: on the newest etcd with a program of the Go package, as the first and as the second one, and on
+/// older versions with two programs of this library.
 ///
 /// # Panics
 /// If a scenario fails. The message names all that failed.
@@ -113,8 +113,8 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
         for (first, second) in pairs {
             for &(name, scenario) in scenarios {
                 let prefix = format!("/fleet{}", PREFIX.fetch_add(1, Relaxed));
-                let said = Arc::default();
-                let pair = Pair { first, second, server: server.clone(), prefix, said: Arc::clone(&said) };
+                let output = Arc::default();
+                let pair = Pair { first, second, server: server.clone(), prefix, output: Arc::clone(&output) };
                 running.push(async move {
                     let _permit = AT_A_TIME.acquire().await.expect("it is never closed");
                     let among = pair.name();
@@ -123,7 +123,7 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
                         Ok(Err(panic)) => text_of(&*panic),
                         Err(_) => format!("not ended after {TIMEOUT:?}"),
                     };
-                    Some(format!("{among}: {name}: {why}{}", last_lines(&said)))
+                    Some(format!("{among}: {name}: {why}{}", last_lines(&output)))
                 });
             }
         }
@@ -132,9 +132,9 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
     assert!(failures.is_empty(), "{} failed:\n{}", failures.len(), failures.join("\n"));
 }
 
-fn last_lines(said: &Mutex<Vec<(Language, LastLines)>>) -> String {
-    let said = said.lock().unwrap_or_else(PoisonError::into_inner);
-    said.iter().map(|(language, lines)| format!("\n the last lines in {}:{lines}", language.name())).collect()
+fn last_lines(output: &Mutex<Vec<(Language, LastLines)>>) -> String {
+    let output = output.lock().unwrap_or_else(PoisonError::into_inner);
+    output.iter().map(|(language, lines)| format!("\n the last lines in {}:{lines}", language.name())).collect()
 }
 
 fn text_of(panic: &(dyn Any + Send)) -> String {
@@ -169,7 +169,7 @@ static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     match Etcd::of_line("3.4") {
         Ok(etcd) => etcds.push(etcd),
         // etcd 3.4 cannot be built with Go, and not every machine has a package, so this is allowed in CI.
-        Err(why) => not_to_be_had("the library on etcd 3.4", &why),
+        Err(why) => skip_unsupported("the library on etcd 3.4", &why),
     }
     etcds
 });

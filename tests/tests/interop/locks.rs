@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::fleet::{self, CALM, EXPIRED, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |pair| in_turn(pair).boxed_local()),
@@ -38,18 +38,18 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
     let mut waiter = pair.start(pair.second).await;
     ask_lock(holder, ttl);
     holder.expect("acquired", SOON).await;
-    ask_lock(&mut waiter, CALM);
+    ask_lock(&mut waiter, LONG_TTL);
     pair.until_keys("locks/k", 2).await;
     waiter
 }
 
-/// Waits until the program has the lock, which another has given back before, and unlocks it. Returns when that began.
-async fn acquired_and_given_back(agent: &mut Agent, given_back: Duration) -> Duration {
+/// Waits until the program has the lock, which another has released before, and unlocks it. Returns when that began.
+async fn acquired_and_released(agent: &mut Agent, released: Duration) -> Duration {
     let acquired = fixtures::at(&agent.expect("acquired", SOON).await);
-    assert!(acquired > given_back, "acquired before the one before had given it back");
-    let given_back = clock::boottime();
+    assert!(acquired > released, "acquired before the one before had released it");
+    let released = clock::boottime();
     unlock(agent).await;
-    given_back
+    released
 }
 
 /// Four programs hold the lock one at a time, in order of arrival. Then all of them increment a counter under the lock,
@@ -60,18 +60,18 @@ async fn in_turn(pair: Pair) {
         agents.push(pair.start(program).await);
     }
     for (before, agent) in agents.iter_mut().enumerate() {
-        ask_lock(agent, CALM);
+        ask_lock(agent, LONG_TTL);
         pair.until_keys("locks/k", before + 1).await;
     }
-    let mut given_back = Duration::ZERO;
+    let mut released = Duration::ZERO;
     for agent in &mut agents {
-        given_back = acquired_and_given_back(agent, given_back).await;
+        released = acquired_and_released(agent, released).await;
     }
 
     let turns = 25;
     let counter = format!("{}/counter", pair.prefix);
     for agent in &mut agents {
-        let ttl_ms = CALM.as_millis() as u64;
+        let ttl_ms = LONG_TTL.as_millis() as u64;
         ask(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": counter, "turns": turns}));
     }
     for agent in &mut agents {
@@ -82,14 +82,14 @@ async fn in_turn(pair: Pair) {
     assert_eq!(sum.kvs()[0].value(), (4 * turns).to_string().as_bytes(), "updates were lost");
 }
 
-/// An attempt fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes into the queue
-/// for that.
+/// An attempt fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes into the
+/// queue for that.
 async fn tries(pair: Pair) {
     let mut holder = pair.start(pair.first).await;
-    let mut waiter = holder_and_waiter(&pair, &mut holder, CALM).await;
+    let mut waiter = holder_and_waiter(&pair, &mut holder, LONG_TTL).await;
     for program in [pair.first, pair.second] {
         let mut other = pair.start(program).await;
-        let try_lock = json!({"do": "try_lock", "key": "k", "ttl_ms": CALM.as_millis() as u64});
+        let try_lock = json!({"do": "try_lock", "key": "k", "ttl_ms": LONG_TTL.as_millis() as u64});
         let before = revision(&pair).await;
         answer(&mut other, try_lock, "not_acquired").await;
         let writes = writes_since(&pair, before).await;
@@ -115,7 +115,7 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
     let mut writes = 0;
     loop {
         let message =
-            timeout(SOON, watch.message()).await.expect("soon").expect("the watch goes on").expect("a message");
+            timeout(SOON, watch.message()).await.expect("soon").expect("the watch continues").expect("a message");
         for key in message.events().iter().filter_map(|event| event.kv()).map(|kv| kv.key()) {
             if key == marker.as_bytes() {
                 return writes;
@@ -128,7 +128,7 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
 /// The Go package takes a lock `k/inner` for one of `k`.
 async fn longer_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
-    let ttl_ms = CALM.as_millis() as u64;
+    let ttl_ms = LONG_TTL.as_millis() as u64;
     answer(&mut first, json!({"do": "lock", "key": "k/inner", "ttl_ms": ttl_ms}), "acquired").await;
     let expected = if is_go(pair.second) { "not_acquired" } else { "acquired" };
     answer(&mut second, json!({"do": "try_lock", "key": "k", "ttl_ms": ttl_ms}), expected).await;
@@ -144,7 +144,8 @@ async fn holder_killed(pair: Pair) {
     assert!(acquired > killed);
 }
 
-/// The waiter acquires the lock, and the holder knows by then that it is lost. With the Go package, it may learn it later.
+/// The waiter acquires the lock, and the holder knows by then that it is lost. With the Go package, it may learn it
+/// later.
 async fn holder_cut_off(pair: Pair) {
     let proxy = Proxy::start(pair.server.address());
     let mut holder = pair.start_at(pair.first, proxy.endpoint()).await;
@@ -152,7 +153,7 @@ async fn holder_cut_off(pair: Pair) {
     let cut_off = clock::boottime();
     proxy.black_hole();
     let acquired = fixtures::at(&waiter.expect("acquired", EXPIRED).await);
-    assert!(acquired > cut_off, "acquired while the holder was well");
+    assert!(acquired > cut_off, "acquired while the holder was healthy");
     let lost = fixtures::at(&holder.expect("lost", EXPIRED).await);
     if lost > acquired && !pair.server.etcd().has_lease_fixes() {
         return not_checked("a holder that is cut off", "this etcd lacks the lease fixes");
@@ -171,11 +172,11 @@ async fn two_of_one_client(pair: Pair) {
     for agent in &mut go {
         for go_now in if is_go(pair.first) { [true, false] } else { [false, true] } {
             if go_now {
-                ask_lock(agent, CALM);
+                ask_lock(agent, LONG_TTL);
             } else {
                 let client = client.clone();
                 ours.push(tokio::spawn(async move {
-                    let lock = client.lock("k", CALM).await.expect("lock");
+                    let lock = client.lock("k", LONG_TTL).await.expect("lock");
                     (lock, clock::boottime())
                 }));
             }
@@ -183,17 +184,17 @@ async fn two_of_one_client(pair: Pair) {
             pair.until_keys("locks/k", queued).await;
         }
     }
-    let (mut token, mut given_back) = (0, Duration::ZERO);
+    let (mut token, mut released) = (0, Duration::ZERO);
     for (agent, ours) in go.iter_mut().zip(ours) {
         if is_go(pair.first) {
-            given_back = acquired_and_given_back(agent, given_back).await;
+            released = acquired_and_released(agent, released).await;
         }
         let (lock, acquired) = timeout(SOON, ours).await.expect("its turn comes").expect("no panic");
-        assert!(acquired > given_back && lock.is_held() && lock.token() > token);
-        (token, given_back) = (lock.token(), clock::boottime());
+        assert!(acquired > released && lock.is_held() && lock.token() > token);
+        (token, released) = (lock.token(), clock::boottime());
         lock.unlock().await.expect("unlock");
         if !is_go(pair.first) {
-            given_back = acquired_and_given_back(agent, given_back).await;
+            released = acquired_and_released(agent, released).await;
         }
     }
     client.close().await.expect("close");

@@ -2,9 +2,9 @@
 //! that use this library.
 //!
 //! Each scenario has a first program, which holds, leads, registers or saves, and a second one, which waits, follows,
-//! discovers or loads. One of the two uses the Go package, the other this library in Rust, and both orders are run. On older
-//! versions of etcd, both use this library. `tests/languages` has the other languages. Where the Go package itself breaks a promise, only
-//! this library is checked.
+//! discovers or loads. One of the two uses the Go package, the other this library in Rust, and both orders are run. On
+//! older versions of etcd, both use this library. `tests/languages` has the other languages. Where the Go package
+//! itself violates a guarantee, only this library is checked.
 
 mod configuration;
 mod elections;

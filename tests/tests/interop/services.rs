@@ -6,10 +6,10 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::fleet::{self, CALM, EXPIRED, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
+use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
 
 const SCENARIOS: &[Scenario] = &[
-    ("an instance is registered, changed, deregistered", |pair| life(pair).boxed_local()),
+    ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),
     ("an instance expires", |pair| expiry(pair).boxed_local()),
     ("a longer name is another service", |pair| longer_name(pair).boxed_local()),
 ];
@@ -36,13 +36,13 @@ async fn discover(agent: &mut Agent) -> Value {
 }
 
 /// The second program sees each step, and every character of the instance's metadata.
-async fn life(pair: Pair) {
+async fn lifecycle(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     watch(&mut second).await;
 
     let every = "\"quotes\" 'too' \\ / <b>&amp;</b> \u{2028}\u{2029} 🦀 é \u{1}\u{8}\u{c}\n\r\t\u{1f}\u{7f} end";
     let tags = format!("?{every}={every}?zone=a");
-    register(&mut first, "shop", CALM, json!({"zone": "a", every: every})).await;
+    register(&mut first, "shop", LONG_TTL, json!({"zone": "a", every: every})).await;
     let steps = [
         ("added", "10.0.0.5:80", None),
         ("modified", "10.0.0.5:81", Some((json!({"do": "update", "address": "10.0.0.5:81"}), "updated"))),
@@ -81,7 +81,7 @@ async fn expiry(pair: Pair) {
 /// The Go package lists the instances of `shop/eu` among those of `shop`.
 async fn longer_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
-    register(&mut first, "shop/eu", CALM, json!({})).await;
+    register(&mut first, "shop/eu", LONG_TTL, json!({})).await;
     let expected = if is_go(pair.second) { "one=10.0.0.5:80" } else { "" };
     assert_eq!(discover(&mut second).await, expected);
 }

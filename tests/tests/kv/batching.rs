@@ -8,16 +8,16 @@ use gocore_etcd_core::{Client, Error, ErrorKind, KeyValue, Kv};
 use gocore_etcd_tests::{Server, ServerOptions};
 use tokio::task::JoinSet;
 
-use crate::fixtures::{alone, client_of};
+use crate::fixtures::{client_of, server_and_client};
 
 /// The maximum number of gets in one request. The first get is sent alone.
 const MAX_GETS: usize = 32;
-const LIMIT: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 type Got = Result<Option<KeyValue>, Error>;
 
 /// Starts `many` gets at the same time. The first key does not exist.
-fn begun(kv: &Kv, many: usize) -> JoinSet<(usize, Got)> {
+fn start_gets(kv: &Kv, many: usize) -> JoinSet<(usize, Got)> {
     let get = |number| {
         let kv = kv.clone();
         async move { (number, kv.get(format!("/k{number}")).await) }
@@ -31,7 +31,7 @@ async fn with_keys(client: &Client, many: usize) {
     }
 }
 
-/// Checks that each get has its own answer.
+/// Checks that each get has its own response.
 async fn all_answered(gets: JoinSet<(usize, Got)>) {
     for (number, got) in gets.join_all().await {
         let value = got.unwrap_or_else(|error| panic!("{number}: {error}")).map(|kv| kv.value);
@@ -40,14 +40,14 @@ async fn all_answered(gets: JoinSet<(usize, Got)>) {
 }
 
 #[tokio::test]
-async fn gets_that_are_begun_together_share_a_request_and_each_has_its_own_answer() {
+async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
     const MANY: usize = 1 + 2 * MAX_GETS + 3;
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     with_keys(&client, MANY).await;
     let before = server.metrics().await;
-    all_answered(begun(&client.kv(), MANY)).await;
+    all_answered(start_gets(&client.kv(), MANY)).await;
     let spent = &server.metrics().await - &before;
-    // tests/cost checks the exact numbers. Here, a request without an answer for a second may be sent again.
+    // tests/cost checks the exact numbers. Here, a request without a response for a second may be sent again.
     assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 3, "{:?}", spent.requests());
 }
 
@@ -59,25 +59,25 @@ async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
     with_keys(&client, 1 + MAX_GETS).await;
     // Requests with 32, 16 and 8 gets are refused.
     for _ in 0..3 {
-        all_answered(begun(&client.kv(), 1 + MAX_GETS)).await;
+        all_answered(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    all_answered(begun(&client.kv(), 1 + MAX_GETS)).await;
+    all_answered(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
     assert!(spent.requests_of("Txn") >= (MAX_GETS / TAKES) as u64, "{:?}", spent.requests());
     assert!(spent.requests_of("Range") < 10, "nothing was refused: {:?}", spent.requests());
 }
 
 #[tokio::test]
-async fn one_whose_time_is_over_takes_no_other_along() {
-    let (_server, client) = alone().await;
-    let (short, long) = (client.kv().with_timeout(LIMIT / 10), client.kv());
-    let mut nobody = Context::from_waker(Waker::noop());
+async fn a_get_that_times_out_fails_no_other() {
+    let (_server, client) = server_and_client().await;
+    let (short, long) = (client.kv().with_timeout(TIMEOUT / 10), client.kv());
+    let mut context = Context::from_waker(Waker::noop());
     let (mut first, mut stale) = (pin!(short.get("/k")), pin!(short.get("/k")));
-    assert!(first.as_mut().poll(&mut nobody).is_pending());
-    assert!(stale.as_mut().poll(&mut nobody).is_pending());
+    assert!(first.as_mut().poll(&mut context).is_pending());
+    assert!(stale.as_mut().poll(&mut context).is_pending());
     // The get is not polled until its deadline has passed.
-    tokio::time::sleep(LIMIT / 5).await;
+    tokio::time::sleep(TIMEOUT / 5).await;
     let (stale, fresh) = tokio::join!(stale, long.get("/k"));
     assert_eq!(stale.expect_err("too late").kind(), ErrorKind::DeadlineExceeded);
     assert_eq!(fresh.expect("it has time"), None);
@@ -85,48 +85,48 @@ async fn one_whose_time_is_over_takes_no_other_along() {
 
 #[tokio::test]
 async fn after_large_values_gets_share_no_requests_for_a_while() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     with_keys(&client, 1 + MAX_GETS).await;
     for key in ["/large0", "/large1"] {
         client.kv().put(key, vec![b'v'; 600 << 10]).await.expect("put");
     }
     let kv = client.kv();
-    let (alone, one, other) = tokio::join!(kv.get("/k0"), kv.get("/large0"), kv.get("/large1"));
-    assert!(alone.expect("get").is_none() && one.expect("get").is_some() && other.expect("get").is_some());
+    let (server_and_client, one, other) = tokio::join!(kv.get("/k0"), kv.get("/large0"), kv.get("/large1"));
+    assert!(server_and_client.expect("get").is_none() && one.expect("get").is_some() && other.expect("get").is_some());
     // Two of these values are too large for one request.
     let before = server.metrics().await;
-    all_answered(begun(&kv, 1 + MAX_GETS)).await;
+    all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
     assert!(spent.requests_of("Range") > MAX_GETS as u64, "{:?}", spent.requests());
     // After 1,000 gets, they share requests again.
     for _ in 0..1000 / MAX_GETS {
-        all_answered(begun(&kv, 1 + MAX_GETS)).await;
+        all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    all_answered(begun(&kv, 1 + MAX_GETS)).await;
+    all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
     assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 1, "{:?}", spent.requests());
 }
 
 #[tokio::test]
-async fn one_that_is_given_up_takes_no_other_along() {
-    let (server, client) = alone().await;
+async fn a_cancelled_get_fails_no_other() {
+    let (server, client) = server_and_client().await;
     let kv = client.kv();
     server.freeze();
-    let mut nobody = Context::from_waker(Waker::noop());
+    let mut context = Context::from_waker(Waker::noop());
     let mut first = pin!(kv.get("/k"));
-    assert!(first.as_mut().poll(&mut nobody).is_pending());
+    assert!(first.as_mut().poll(&mut context).is_pending());
     {
         // This get waits for others to join, and would send the common request.
-        let given_up = pin!(kv.get("/k"));
-        assert!(given_up.poll(&mut nobody).is_pending());
+        let abandoned = pin!(kv.get("/k"));
+        assert!(abandoned.poll(&mut context).is_pending());
     }
-    let mut gets = begun(&kv, 8);
+    let mut gets = start_gets(&kv, 8);
     // After this, the gets are in flight in a common request.
     tokio::task::yield_now().await;
     tokio::task::yield_now().await;
     gets.abort_all();
-    let others = begun(&kv, 8);
+    let others = start_gets(&kv, 8);
     server.thaw();
     for (number, got) in others.join_all().await {
         assert_eq!(got.unwrap_or_else(|error| panic!("{number}: {error}")), None);
@@ -136,13 +136,13 @@ async fn one_that_is_given_up_takes_no_other_along() {
 
 #[tokio::test]
 async fn closing_ends_them_all() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     server.freeze();
-    let gets = begun(&client.kv(), 8);
+    let gets = start_gets(&client.kv(), 8);
     tokio::task::yield_now().await;
     let closing = client.close();
     let (gets, closed) = tokio::join!(gets.join_all(), closing);
-    closed.expect("there was nothing to give back");
+    closed.expect("there was nothing to release");
     for (number, got) in gets {
         let error = got.expect_err("closed");
         assert_eq!((error.kind(), error.op()), (ErrorKind::Closed, "kv.get"), "{number}: {error}");
@@ -151,8 +151,8 @@ async fn closing_ends_them_all() {
 }
 
 #[tokio::test]
-async fn a_key_that_cannot_be_is_refused_before_it_goes_along() {
-    let (_server, client) = alone().await;
+async fn an_invalid_key_is_refused_before_it_joins_a_batch() {
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let (one, empty, other) = tokio::join!(kv.get("/a"), kv.get(""), kv.get("/b"));
     assert_eq!((one.expect("get"), other.expect("get")), (None, None));

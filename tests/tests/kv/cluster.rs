@@ -7,7 +7,7 @@ use gocore_etcd_core::{ErrorKind, Range};
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
 
-use crate::fixtures::{SOON, alone, client_of, fails};
+use crate::fixtures::{SOON, client_of, fails, server_and_client};
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 
@@ -46,7 +46,7 @@ async fn each_member_reports_its_own_status_also_without_a_quorum() {
 
 #[tokio::test]
 async fn a_status_has_the_alarms_of_its_member() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let id = client.cluster().members().await.expect("members")[0].id;
     for (member, wanted) in [(id ^ 1, vec![]), (id, vec!["NOSPACE"])] {
         let mut options = AlarmOptions::new();
@@ -58,7 +58,7 @@ async fn a_status_has_the_alarms_of_its_member() {
 
 #[tokio::test]
 async fn compacting_removes_the_history_and_can_be_repeated() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let cluster = client.cluster();
     let old = client.kv().put("/k", "old").await.expect("put");
     let new = client.kv().put("/k", "new").await.expect("put");
@@ -78,7 +78,7 @@ async fn compacting_removes_the_history_and_can_be_repeated() {
 
 #[tokio::test]
 async fn the_leases_of_all_clients_are_listed() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let other = client_of(&server).await;
     let mut granted = Vec::new();
     for leases in [client.leases(), other.leases(), other.leases()] {
@@ -113,7 +113,7 @@ async fn a_raw_call_has_the_token_of_the_user_and_the_errors_of_the_library() {
 
 #[tokio::test]
 async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
-    let (server, direct) = alone().await;
+    let (server, direct) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
     proxy.hold_answers();

@@ -1,4 +1,4 @@
-//! Deadlines, and the errors of writes that get no answer.
+//! Deadlines, and the errors of writes that get no response.
 
 use std::time::{Duration, Instant};
 
@@ -7,9 +7,9 @@ use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, alone, client_of, names};
+use crate::fixtures::{SOON, client_of, names, server_and_client};
 
-const LIMIT: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// How much later than its deadline a call may end on a busy machine.
 const SLACK: Duration = Duration::from_secs(2);
 
@@ -21,12 +21,12 @@ fn ended(what: &str, error: &Error, maybe_applied: bool) {
 
 #[tokio::test]
 async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_have_been_applied() {
-    let (server, client) = alone().await;
-    let (kv, leases) = (client.kv().with_timeout(LIMIT), client.leases().with_timeout(LIMIT));
+    let (server, client) = server_and_client().await;
+    let (kv, leases) = (client.kv().with_timeout(TIMEOUT), client.leases().with_timeout(TIMEOUT));
     kv.put("/k", "before").await.expect("put");
     let lease = leases.grant(Duration::from_secs(60)).await.expect("grant");
     server.freeze();
-    let began = Instant::now();
+    let start_time = Instant::now();
     let reading = Txn::new().then(Op::get("/k"));
     let writing = Txn::new().then(Op::put("/k", "during"));
     let calls = async {
@@ -40,7 +40,7 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
             leases.time_to_live(lease, false),
             leases.revoke(lease),
         );
-        let took = began.elapsed();
+        let took = start_time.elapsed();
         ended("get", &get.expect_err("frozen"), false);
         ended("list", &list.expect_err("frozen"), false);
         ended("txn that reads", &read.expect_err("frozen"), false);
@@ -49,24 +49,24 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
         ended("txn that writes", &write.expect_err("frozen"), true);
         ended("time to live", &ttl.expect_err("frozen"), false);
         ended("revoke", &revoke.expect_err("frozen"), true);
-        assert!(took >= LIMIT && took < LIMIT + SLACK, "{took:?}");
+        assert!(took >= TIMEOUT && took < TIMEOUT + SLACK, "{took:?}");
         server.thaw();
     };
-    let patient = client.kv();
-    let ((), waited) = tokio::join!(calls, patient.get("/k"));
+    let default_timeout = client.kv();
+    let ((), waited) = tokio::join!(calls, default_timeout.get("/k"));
     assert!(waited.expect("a read that can wait is answered afterwards").is_some());
-    client.kv().put("/k", "after").await.expect("the same client goes on");
+    client.kv().put("/k", "after").await.expect("the same client continues");
 }
 
 #[tokio::test]
-async fn a_write_that_was_never_sent_is_sent_as_soon_as_somebody_is_there() {
+async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
     let mut server = Server::plain().await;
     let client = client_of(&server).await;
     server.kill();
     // The first put may still meet the old connection. The second one cannot connect, so nothing of it is sent.
-    let error = client.kv().with_timeout(LIMIT).put("/k", "lost").await.expect_err("nobody there");
+    let error = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
-    let never = client.kv().with_timeout(LIMIT).put("/k", "lost").await.expect_err("nobody there");
+    let never = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
     assert!(!never.maybe_applied() && never.is_retryable(), "{never}");
     let waits = client.kv().with_timeout(SOON);
     let (put, ()) = tokio::join!(waits.put("/k", "waited"), server.restart());
@@ -74,7 +74,7 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_somebody_is_there() {
     assert_eq!(client.kv().get("/k").await.expect("get").expect("there").version, 1, "once");
 }
 
-/// Runs a call, and breaks its connection when etcd has answered but the answer has not arrived.
+/// Runs a call, and breaks its connection when etcd has answered but the response has not arrived.
 async fn unanswered<T>(
     (server, proxy): (&Server, &Proxy),
     method: &str,
@@ -92,7 +92,7 @@ async fn unanswered<T>(
 }
 
 #[tokio::test]
-async fn a_write_whose_answer_was_lost_is_never_sent_again() {
+async fn a_write_whose_response_was_lost_is_never_sent_again() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (path, kv) = ((&server, &proxy), client([proxy.endpoint()]).await.kv());
@@ -118,7 +118,7 @@ async fn a_write_whose_answer_was_lost_is_never_sent_again() {
 
 /// A second copy of these has no effect.
 #[tokio::test]
-async fn a_read_a_renewal_and_a_revocation_whose_answers_were_lost_are_sent_again() {
+async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_again() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;

@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use gocore_etcd_core::{Client, Error, ErrorKind, Listing, Result};
 use gocore_etcd_tests::Server;
@@ -6,7 +6,7 @@ use gocore_etcd_tests::Server;
 pub(crate) use gocore_etcd_tests::fixtures::{SOON, client_of};
 
 /// A server, and a client of our library with a direct connection to it.
-pub(crate) async fn alone() -> (Server, Client) {
+pub(crate) async fn server_and_client() -> (Server, Client) {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     (server, client)
@@ -21,7 +21,7 @@ pub(crate) async fn with_keys(client: &Client, keys: &[&str]) -> Vec<i64> {
     revisions
 }
 
-/// The keys of a listing as text.
+/// The keys of a listing as strings.
 pub(crate) fn names(listing: &Listing) -> Vec<&str> {
     listing.kvs.iter().map(|kv| std::str::from_utf8(&kv.key).expect("text")).collect()
 }

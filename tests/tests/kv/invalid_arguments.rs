@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Op, Range, Result, Txn};
 
-use crate::fixtures::{alone, fails};
+use crate::fixtures::{fails, server_and_client};
 
 fn refused<T: Debug>(argument: &str, result: Result<T>) {
     let error = fails(ErrorKind::InvalidArgument, result);
@@ -13,7 +13,7 @@ fn refused<T: Debug>(argument: &str, result: Result<T>) {
 
 #[tokio::test]
 async fn bad_arguments_are_refused_before_anything_is_sent() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let kv = client.kv();
     kv.put("/k", "v").await.expect("put");
     let before = server.metrics().await;

@@ -2,11 +2,11 @@
 
 use gocore_etcd_core::{ErrorKind, KeyValue, Range};
 
-use crate::fixtures::{alone, fails, names, with_keys};
+use crate::fixtures::{fails, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_history() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     assert_eq!(kv.get("/k").await.expect("get"), None);
     let first = kv.put("/k", "one").await.expect("put");
@@ -24,13 +24,13 @@ async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_
     assert_eq!(kv.delete("/k").await.expect("delete"), 1);
     assert_eq!(kv.get("/k").await.expect("get"), None);
     let again = kv.put("/k", "").await.expect("put");
-    let reborn = kv.get("/k").await.expect("get").expect("there");
-    assert_eq!((reborn.create_revision, reborn.version, reborn.value), (again, 1, vec![]));
+    let restarted = kv.get("/k").await.expect("get").expect("there");
+    assert_eq!((restarted.create_revision, restarted.version, restarted.value), (again, 1, vec![]));
 }
 
 #[tokio::test]
 async fn keys_and_values_are_bytes() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let keys: [&[u8]; 5] = [b"\0", b"\0\0", b"a\0b", b"\xff", b"\xff\xff\xff"];
     for key in keys {
@@ -50,8 +50,8 @@ async fn keys_and_values_are_bytes() {
 }
 
 #[tokio::test]
-async fn an_error_shows_a_key_that_is_no_text_escaped_and_a_long_one_cut() {
-    let (_server, client) = alone().await;
+async fn an_error_escapes_a_key_that_is_not_utf8_and_truncates_a_long_one() {
+    let (_server, client) = server_and_client().await;
     let error = fails(ErrorKind::NotFound, client.kv().put_under(b"/\n\0\xff", "v", 12345).await);
     assert!(error.key().expect("a key").starts_with("/\\n\\0"), "{error}");
     let error = fails(ErrorKind::NotFound, client.kv().put_under("x".repeat(10_000), "v", 12345).await);
@@ -59,8 +59,8 @@ async fn an_error_shows_a_key_that_is_no_text_escaped_and_a_long_one_cut() {
 }
 
 #[tokio::test]
-async fn a_key_goes_with_its_lease_unless_it_was_put_without_one_since() {
-    let (server, client) = alone().await;
+async fn a_key_is_deleted_with_its_lease_unless_it_was_put_without_one_since() {
+    let (server, client) = server_and_client().await;
     let (kv, mut etcd) = (client.kv(), server.client().await.lease_client());
     let lease = etcd.grant(60, None).await.expect("grant").id();
     kv.put_under("/under", "v", lease).await.expect("put");
@@ -81,8 +81,8 @@ async fn a_key_goes_with_its_lease_unless_it_was_put_without_one_since() {
 }
 
 #[tokio::test]
-async fn delete_says_how_many_it_deleted() {
-    let (_server, client) = alone().await;
+async fn delete_returns_the_number_of_deleted_keys() {
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     with_keys(&client, &["/a/1", "/a/2", "/a/3", "/ab", "/b"]).await;
     assert_eq!(kv.delete("/nothing").await.expect("delete"), 0);

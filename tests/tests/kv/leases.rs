@@ -21,7 +21,7 @@ async fn a_lease_is_kept_alive_until_it_is_released_and_takes_its_keys_with_it()
     let loss = lease.loss();
     lease.release().await.expect("release");
     lease.release().await.expect("the first result again");
-    assert!(!lease.is_alive() && !loss.await, "given back, not lost");
+    assert!(!lease.is_alive() && !loss.await, "released, not lost");
     assert_eq!(lease.loss_reason(), None);
     assert_eq!(client.kv().get("/online/me").await.expect("get"), None);
 }
@@ -45,7 +45,7 @@ async fn a_revoked_lease_is_lost_and_one_that_is_dropped_or_whose_client_closes_
     assert!(!lease.loss().await && !lease.is_alive());
 }
 
-/// When etcd is available again, it extends all leases by their TTL, however long it was away.
+/// When etcd is available again, it extends all leases by their TTL, however long it was unavailable.
 #[tokio::test]
 async fn a_lease_that_ends_in_an_outage_longer_than_its_ttl_is_revoked_afterwards() {
     let mut server = Server::plain().await;

@@ -1,17 +1,17 @@
-//! Leases by their id, which nothing renews but their user.
+//! Leases by their id, which only their user renews.
 
 use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::eventually;
 
-use crate::fixtures::{SOON, alone, client_of, fails};
+use crate::fixtures::{SOON, client_of, fails, server_and_client};
 
 const TTL: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let leases = client.leases();
     let id = leases.grant(TTL).await.expect("grant");
     let info = leases.time_to_live(id, true).await.expect("read").expect("there");
@@ -38,7 +38,7 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
 
 #[tokio::test]
 async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let leases = client.leases();
     let (renewed, left) = (leases.grant(SHORT).await.expect("grant"), leases.grant(SHORT).await.expect("grant"));
     const SHORT: Duration = Duration::from_secs(3);
@@ -46,14 +46,14 @@ async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
         assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT);
         leases.time_to_live(left, false).await.expect("read").is_none().then_some(())
     };
-    eventually(SOON, "the lease that nobody renews has ended", ended).await;
+    eventually(SOON, "the lease that is not renewed has expired", ended).await;
     assert!(leases.time_to_live(renewed, false).await.expect("read").is_some());
     drop((server, client));
 }
 
 #[tokio::test]
 async fn bad_ids_and_ttls_are_refused_by_name() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let leases = client.leases();
     for ttl in [Duration::ZERO, Duration::from_secs(400 * 24 * 3600)] {
         assert!(fails(ErrorKind::InvalidArgument, leases.grant(ttl).await).to_string().contains("ttl: "));

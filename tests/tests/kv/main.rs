@@ -1,4 +1,4 @@
-//! The promises of keys and values, tested with a real etcd. Each file contains one group of promises.
+//! The guarantees of keys and values, tested with a real etcd. Each file contains one group of guarantees.
 
 mod batching;
 mod cluster;

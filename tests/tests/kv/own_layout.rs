@@ -7,7 +7,7 @@ use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationSta
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{SOON, alone, client_of, fails, names, with_keys};
+use crate::fixtures::{SOON, client_of, fails, names, server_and_client, with_keys};
 
 const LONG: Duration = Duration::from_secs(60);
 
@@ -17,7 +17,7 @@ async fn until_shown(view: &KvView, wanted: &[&str]) {
 
 #[tokio::test]
 async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
-    let (server, other) = alone().await;
+    let (server, other) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let (ours, key) = (client([proxy.endpoint()]).await, b"/workers/\xff\0".to_vec());
     let worker = ours.kv().publish(key.clone(), "idle", LONG).await.expect("publish");
@@ -33,7 +33,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
 
 #[tokio::test]
 async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_value() {
-    let (server, ours) = alone().await;
+    let (server, ours) = server_and_client().await;
     let (other, exclusive) = (client_of(&server).await.kv(), PublishOptions::new().exclusive(true));
     let older = ours.kv().publish("/a", "s3cret", LONG).await.expect("publish");
     let refused = other.publish_with("/a", "other", LONG, exclusive).await.expect_err("the key exists");
@@ -51,7 +51,7 @@ async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_va
 
 #[tokio::test]
 async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compaction() {
-    let (server, other) = alone().await;
+    let (server, other) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
     with_keys(&other, &["/w/1", "/w/2", "/x"]).await;
@@ -80,7 +80,7 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
 
 #[tokio::test]
 async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value() {
-    let (_server, ours) = alone().await;
+    let (_server, ours) = server_and_client().await;
     let kv = ours.kv();
     for timeout in [Duration::ZERO, Duration::from_millis(20)] {
         let error = kv.wait_for("/ready", timeout).await.expect_err("it does not exist");
@@ -101,7 +101,7 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
 }
 
 #[tokio::test]
-async fn nobody_waits_for_keys_that_the_user_may_not_read() {
+async fn waiting_for_keys_without_permission_fails() {
     let server = Server::restricted().await;
     let kv = client_of_user(&server).await.kv();
     fails(ErrorKind::PermissionDenied, kv.wait_for("/foreign", SOON).await);

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
-use crate::fixtures::{alone, fails, names, with_keys};
+use crate::fixtures::{fails, names, server_and_client, with_keys};
 
 /// Reads all pages and returns them. After each one, writes a key between the others.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {
@@ -18,7 +18,7 @@ async fn pages(client: &Client, range: Range) -> Vec<Listing> {
 
 #[tokio::test]
 async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let keys = ["/p/", "/p/a", "/p/a\0", "/p/a\0b", "/p/b", "/p/z", "/p0", "/q"];
     with_keys(&client, &keys).await;
     let of_prefix = &keys[..6];
@@ -40,7 +40,7 @@ async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
 
 #[tokio::test]
 async fn pages_of_an_old_revision_and_of_all_keys_stay_at_their_revision() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let revisions = with_keys(&client, &["/a", "/b", "/c", "/d"]).await;
     let old = pages(&client, Range::prefix("").limit(2).at_revision(revisions[2])).await;
     assert_eq!(old.iter().flat_map(names).collect::<Vec<_>>(), ["/a", "/b", "/c"]);
@@ -56,7 +56,7 @@ async fn pages_of_an_old_revision_and_of_all_keys_stay_at_their_revision() {
 
 #[tokio::test]
 async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     with_keys(&client, &["/a", "/b", "/c"]).await;
     let range = Range::prefix("/").limit(1);
     for order in [Order::OldestCreated, Order::NewestCreated] {
@@ -74,7 +74,7 @@ async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range
 
 #[tokio::test]
 async fn the_last_order_that_is_set_counts() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     with_keys(&client, &["/b", "/a", "/c"]).await;
     let range = || Range::prefix("/");
     let list = async |range| client.kv().list(range).await.expect("list");

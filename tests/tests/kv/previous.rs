@@ -2,11 +2,11 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::fixtures::{SOON, alone, fails, names, with_keys};
+use crate::fixtures::{SOON, fails, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let created = kv.put_with_prev("/k", "one", 0).await.expect("put");
     assert_eq!(created.prev_kv, None, "it did not exist");
@@ -23,7 +23,7 @@ async fn a_put_returns_the_key_as_it_was_before() {
 
 #[tokio::test]
 async fn a_delete_returns_the_deleted_keys_with_their_values() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     with_keys(&client, &["/a/1", "/a/2", "/b"]).await;
     let before = kv.list(Range::prefix("/a/")).await.expect("list");
@@ -39,7 +39,7 @@ async fn a_delete_returns_the_deleted_keys_with_their_values() {
 /// The previous values of many keys are more than etcd takes in one request.
 #[tokio::test]
 async fn what_was_deleted_may_be_large() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     for n in 0..6 {
         client.kv().put(format!("/large/{n}"), vec![b'x'; 1 << 20]).await.expect("put");
     }

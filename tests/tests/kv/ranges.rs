@@ -2,11 +2,11 @@
 
 use gocore_etcd_core::{ErrorKind, Order, Range};
 
-use crate::fixtures::{alone, fails, names, with_keys};
+use crate::fixtures::{fails, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     with_keys(&client, &["/a/2", "/b", "/a/1", "/a", "/a/10", "/a0"]).await;
     let kv = client.kv();
     let below = kv.list(Range::prefix("/a/")).await.expect("list");
@@ -23,7 +23,7 @@ async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {
 
 #[tokio::test]
 async fn what_is_below_a_key_is_neither_the_key_nor_what_begins_like_it() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let keys = ["user/1", "user/1/a", "user/1/b/c", "user/10", "user/10/a", "other"].map(|key| client.key([key]));
     with_keys(&client, &keys.each_ref().map(String::as_str)).await;
     let below = async |parts: &[&str]| client.kv().list(client.below(parts.iter().copied())).await.expect("list");
@@ -34,8 +34,8 @@ async fn what_is_below_a_key_is_neither_the_key_nor_what_begins_like_it() {
 }
 
 #[tokio::test]
-async fn a_listing_may_be_cut_or_leave_out_values_or_keys_and_the_count_is_of_all() {
-    let (_server, client) = alone().await;
+async fn a_listing_may_be_limited_or_omit_values_or_keys_and_counts_all_keys() {
+    let (_server, client) = server_and_client().await;
     let revisions = with_keys(&client, &["/a", "/b", "/c"]).await;
     let kv = client.kv();
     for (limit, expected, more) in [(1, 1, true), (2, 2, true), (3, 3, false), (4, 3, false), (0, 3, false)] {
@@ -52,7 +52,7 @@ async fn a_listing_may_be_cut_or_leave_out_values_or_keys_and_the_count_is_of_al
 
 #[tokio::test]
 async fn an_order_by_creation_and_a_limit_find_the_oldest_and_the_newest() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let revisions = with_keys(&client, &["/c", "/a", "/b"]).await;
     let kv = client.kv();
     kv.put("/c", "changed").await.expect("a change is no creation");
@@ -68,7 +68,7 @@ async fn an_order_by_creation_and_a_limit_find_the_oldest_and_the_newest() {
 
 #[tokio::test]
 async fn an_old_revision_is_read_as_it_was_until_it_is_compacted() {
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let kv = client.kv();
     let first = kv.put("/k", "one").await.expect("put");
     let second = kv.put("/k", "two").await.expect("put");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Kv, Op, OpResult, Range, Txn};
 
-use crate::fixtures::{alone, client_of, fails, with_keys};
+use crate::fixtures::{client_of, fails, server_and_client, with_keys};
 
 /// Whether a condition holds, according to etcd.
 async fn holds(kv: &Kv, compare: Compare) -> bool {
@@ -13,7 +13,7 @@ async fn holds(kv: &Kv, compare: Compare) -> bool {
 
 #[tokio::test]
 async fn success_and_otherwise_give_one_result_for_each_operation_in_order() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let create = Txn::new()
         .when(Compare::absent("/k"))
@@ -30,12 +30,12 @@ async fn success_and_otherwise_give_one_result_for_each_operation_in_order() {
     assert!(!refused.succeeded);
     let [got] = <[OpResult; 1]>::try_from(refused.results).expect("one");
     assert_eq!(got.into_kvs()[0].value, b"mine");
-    assert!(kv.commit(Txn::new()).await.expect("an empty plan succeeds").succeeded);
+    assert!(kv.commit(Txn::new()).await.expect("an empty transaction succeeds").succeeded);
 }
 
 #[tokio::test]
-async fn an_inner_transaction_is_judged_by_itself_and_does_not_stop_the_outer_one() {
-    let (_server, client) = alone().await;
+async fn a_nested_transaction_has_its_own_conditions_and_does_not_fail_the_outer_one() {
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     with_keys(&client, &["/k"]).await;
     let inner = Txn::new().when(Compare::absent("/k")).then(Op::put("/a", "no")).otherwise(Op::put("/b", "yes"));
@@ -50,9 +50,9 @@ async fn an_inner_transaction_is_judged_by_itself_and_does_not_stop_the_outer_on
 }
 
 #[tokio::test]
-async fn every_compare_judges_as_it_says() {
+async fn every_comparison_has_the_documented_result() {
     use Cmp::{Equal, Greater, Less, NotEqual};
-    let (server, client) = alone().await;
+    let (server, client) = server_and_client().await;
     let kv = client.kv();
     let lease = server.client().await.lease_client().grant(60, None).await.expect("grant").id();
     let created = kv.put("/k", "m").await.expect("put");
@@ -87,7 +87,7 @@ async fn every_compare_judges_as_it_says() {
 
 #[tokio::test]
 async fn a_compare_of_a_range_holds_when_it_holds_for_every_key_in_it() {
-    let (_server, client) = alone().await;
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let revisions = with_keys(&client, &["/a/1", "/a/2", "/b"]).await;
     let unchanged_since = |revision: i64| Compare::mod_revision("/a/", Cmp::Less, revision + 1).until("/a0");
@@ -106,8 +106,8 @@ async fn a_compare_of_a_range_holds_when_it_holds_for_every_key_in_it() {
 }
 
 #[tokio::test]
-async fn a_guard_lets_through_while_its_lock_is_held_and_says_lost_afterwards() {
-    let (server, client) = alone().await;
+async fn a_guarded_transaction_succeeds_while_its_lock_is_held_and_fails_with_lost_afterwards() {
+    let (server, client) = server_and_client().await;
     let kv = client_of(&server).await.kv();
     let lock = client.lock("k", Duration::from_secs(30)).await.expect("lock");
     let guarded = || Txn::new().guarded_by(&lock).then(Op::put("/data", "v"));
@@ -128,8 +128,8 @@ async fn a_guard_lets_through_while_its_lock_is_held_and_says_lost_afterwards() 
 }
 
 #[tokio::test]
-async fn what_etcd_refuses_as_a_plan_is_an_invalid_argument_and_changes_nothing() {
-    let (_server, client) = alone().await;
+async fn a_transaction_that_etcd_refuses_is_an_invalid_argument_and_changes_nothing() {
+    let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let before = kv.put("/k", "v").await.expect("put");
     let twice = Txn::new().then(Op::put("/twice", "1")).then(Op::put("/twice", "2"));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Cluster;
 use serde_json::json;
 
-use crate::story::{SOON, agent, ask, programs};
+use crate::fixtures::{SOON, agent, ask, programs};
 
 const TTL: Duration = Duration::from_secs(20);
 const TURNS: usize = 20;

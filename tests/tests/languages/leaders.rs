@@ -15,13 +15,13 @@ use gocore_etcd_tests::{Agent, Cluster, Etcd, Proxy, eventually, not_checked, se
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use crate::story::{agent, programs};
+use crate::fixtures::{agent, programs};
 
 const TTL: Duration = Duration::from_secs(2);
-/// The limit until somebody leads: a TTL, an election among the members, which restarts the TTL of every lease, and a
+/// The timeout until somebody leads: a TTL, an election among the members, which restarts the TTL of every lease, and a
 /// busy machine.
 const LATEST: Duration = Duration::from_secs(40);
-/// The limit until an observer knows everything after its network works again. The maximum pause between two attempts
+/// The timeout until an observer knows everything after its network works again. The maximum pause between two attempts
 /// is 2 s, and the rest is for busy machines.
 const RECONNECTED: Duration = Duration::from_secs(5);
 const QUEUE: &str = "/go-core/elections/k/";
@@ -89,7 +89,7 @@ impl Beliefs {
     }
 
     /// Checks that no two leaders believed it at the same time.
-    fn judge(&self) {
+    fn verify(&self) {
         let mut last_until = 0;
         // Later leaders have higher tokens.
         for (token, (identity, from, until)) in &self.0 {
@@ -129,7 +129,7 @@ async fn leading(etcd: &[etcd_client::Client], candidates: &[Candidate]) -> usiz
 }
 
 #[tokio::test]
-async fn no_two_lead_at_once_and_an_observer_sees_those_who_did_whatever_happens() {
+async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() {
     let mut rng = seed::rng("leaders");
     let cluster = Cluster::start(3).await;
     let mut etcd = Vec::new();
@@ -150,7 +150,7 @@ async fn no_two_lead_at_once_and_an_observer_sees_those_who_did_whatever_happens
             deck = FAULTS.to_vec();
             rng.shuffle(&mut deck);
         }
-        let fault = deck.pop().expect("a card");
+        let fault = deck.pop().expect("a fault");
         let leader = leading(&etcd, &candidates).await;
         sleep(TTL.mul_f64(rng.f64() / 2.0)).await;
         let (member, lasting) = (rng.usize(..3), TTL.mul_f64(0.3 + 1.3 * rng.f64()));
@@ -205,20 +205,20 @@ async fn no_two_lead_at_once_and_an_observer_sees_those_who_did_whatever_happens
     let ended = async || seen.lock().expect("not poisoned").ends_with(&end).then_some(());
     eventually(RECONNECTED, "the observer sees the last leader come and go", ended).await;
     let history = History::replay(&etcd[0], QUEUE, JOURNAL).await;
-    let missed = history.judge("the observer", &seen.lock().expect("not poisoned"));
+    let missed = history.verify("the observer", &seen.lock().expect("not poisoned"));
     // A watch that resumes on a member that lags behind the previous one starts again with a snapshot.
     assert!(missed <= history.led.len() / 4, "the observer has missed {missed}");
-    judge(&history, &beliefs);
+    verify(&history, &beliefs);
 }
 
-fn judge(history: &History, beliefs: &Beliefs) {
+fn verify(history: &History, beliefs: &Beliefs) {
     assert!(!history.journal.is_empty() && beliefs.0.len() > 1);
     for (token, leader) in &history.journal {
-        assert_eq!(Some(*token), *leader, "a write of who did not lead: {:?}", history.journal);
+        assert_eq!(Some(*token), *leader, "a write of a candidate that did not lead: {:?}", history.journal);
     }
     println!("{} leaderships, {} guarded writes, {} states", beliefs.0.len(), history.journal.len(), history.led.len());
     if !Etcd::find().has_lease_fixes() {
         return not_checked("leaders", "this etcd lacks the lease fixes");
     }
-    beliefs.judge();
+    beliefs.verify();
 }

@@ -12,10 +12,10 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::story::{SOON, agent, ask, ask_lock, is_held, programs, says_held};
+use crate::fixtures::{SOON, agent, ask, ask_lock, is_held, programs, reports_held};
 
 const TTL: Duration = Duration::from_secs(2);
-/// The limit until the server has deleted the lock's key, on a busy machine.
+/// The timeout until the server has deleted the lock's key, on a busy machine.
 const LATEST: Duration = Duration::from_secs(30);
 
 /// A process that holds a lock below its own prefix, and the task that sees the deletion of the lock's key.
@@ -28,8 +28,8 @@ async fn holder(program: &Program, endpoint: String, server: &Server) -> (Agent,
     (holder, deleted)
 }
 
-async fn given_away(deleted: JoinHandle<Duration>) -> Duration {
-    timeout(LATEST, deleted).await.expect("deleted in time").expect("the observer goes on")
+async fn deleted_at(deleted: JoinHandle<Duration>) -> Duration {
+    timeout(LATEST, deleted).await.expect("deleted in time").expect("the observer continues")
 }
 
 #[tokio::test]
@@ -45,7 +45,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
         let fault = clock::boottime();
         proxy.black_hole();
         let lost = at(&holder.expect("lost", LATEST).await);
-        let deleted = given_away(deleted).await;
+        let deleted = deleted_at(deleted).await;
         assert!(!is_held(&mut holder).await, "{:?}: what is lost stays lost", program.language);
         println!("{:?}: fault at {fault:.2?}, lost at {lost:.2?}, deleted at {deleted:.2?}", program.language);
         (lost > fault, lost <= deleted)
@@ -61,16 +61,16 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
 }
 
 #[tokio::test]
-async fn a_holder_that_was_stopped_for_its_ttl_says_at_once_that_it_holds_no_longer() {
+async fn a_holder_that_was_stopped_for_its_ttl_reports_the_loss_at_once() {
     let server = Server::plain().await;
     join_all(programs().iter().map(async |program| {
         let (mut holder, deleted) = holder(program, server.endpoint(), &server).await;
         assert!(is_held(&mut holder).await, "{:?}: nothing has happened yet", program.language);
         holder.freeze();
-        given_away(deleted).await;
+        deleted_at(deleted).await;
         ask(&mut holder, json!({"do": "is_held"}));
         holder.thaw();
-        assert!(!says_held(&holder.expect("held", SOON).await), "{:?}: believed after its time", program.language);
+        assert!(!reports_held(&holder.expect("held", SOON).await), "{:?}: still held after its TTL", program.language);
         holder.expect("lost", SOON).await;
         ask(&mut holder, json!({"do": "put", "key": "/data", "value": "stale"}));
         assert_eq!(holder.expect("failed", SOON).await.body["kind"], "Lost", "{:?}", program.language);

@@ -2,9 +2,9 @@
 //! (`gocore_etcd_tests::agents`), and all agents use the same protocol.
 
 mod exclusion;
+mod fixtures;
 mod leaders;
 mod loss_detection;
 mod readers;
 mod settings;
-mod story;
 mod unavailable;

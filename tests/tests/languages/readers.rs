@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use gocore_etcd_tests::agents::{Built, Language, Programs};
 use gocore_etcd_tests::c::built_for_tests;
-use gocore_etcd_tests::story::{at, keys};
+use gocore_etcd_tests::fixtures::{at, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
 use serde_json::json;
 
-use crate::story::{SOON, agent, ask, ask_lock, programs};
+use crate::fixtures::{SOON, agent, ask, ask_lock, programs};
 
 const TTL: Duration = Duration::from_secs(60);
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::granted;
 
-use crate::story::{SOON, agent, ask_lock, programs};
+use crate::fixtures::{SOON, agent, ask_lock, programs};
 
 #[tokio::test]
-async fn one_text_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
+async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
     let server = Server::plain().await;
     let etcd = server.client().await;
     for program in programs() {

@@ -10,10 +10,10 @@ use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Agent, Proxy, Server};
 use serde_json::json;
 
-use crate::story::{SOON, ask, programs};
+use crate::fixtures::{SOON, ask, programs};
 
 #[tokio::test]
-async fn a_killed_program_in_each_language_begins_with_what_it_knew_last_while_etcd_is_away() {
+async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     let (proxy, client) = (Proxy::start(server.address()), client_of(&server).await);
     let shop = Descriptor::new("shop", "shop-1", "10.0.0.5:80");
@@ -33,7 +33,7 @@ async fn a_killed_program_in_each_language_begins_with_what_it_knew_last_while_e
     let caches: Vec<_> = programs().iter().map(|_| tempfile::tempdir().expect("a directory")).collect();
     let started = join_all(programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
     for (agent, cache) in started.into_iter().zip(&caches) {
-        killed_when_kept(agent, cache.path()).await;
+        kill_when_cached(agent, cache.path()).await;
     }
     proxy.black_hole();
     join_all(programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
@@ -41,10 +41,10 @@ async fn a_killed_program_in_each_language_begins_with_what_it_knew_last_while_e
 }
 
 /// Kills an agent as soon as its last known state is in two files.
-async fn killed_when_kept(mut agent: Agent, cache: &Path) {
+async fn kill_when_cached(mut agent: Agent, cache: &Path) {
     let files = || std::fs::read_dir(cache).into_iter().flatten().flatten();
     let kept =
         async || (files().filter(|file| file.path().extension() == Some("cache".as_ref())).count() == 2).then_some(());
-    gocore_etcd_tests::eventually(SOON, "the state is kept", kept).await;
+    gocore_etcd_tests::eventually(SOON, "the state is cached", kept).await;
     agent.kill();
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use gocore_etcd_core::ErrorKind;
 
 use self::surface::{Form, place, read};
-use self::table::{Cell, Row, SURFACES, means, missing};
+use self::table::{Cell, Row, SURFACES, matches_pattern, missing};
 
 /// The names of each surface. Those of Python include the blocking and the asyncio package.
 fn surfaces() -> [BTreeSet<String>; 4] {
@@ -28,12 +28,12 @@ fn capabilities() -> Vec<Row> {
 const SHARED: [&str; 4] = ["Guard", "Range.next_page", "Subscription", "Subscription.cancel"];
 
 /// The features that have a different form in each language.
-fn own_ways() -> Vec<Row> {
+fn language_specific() -> Vec<Row> {
     table::rows(&read(&place("docs/parity.md")), "different in each language")
 }
 
 #[test]
-fn the_table_names_what_is_there() {
+fn every_name_in_the_table_exists() {
     let surfaces = surfaces();
     for row in capabilities() {
         for ((cell, names), surface) in row.cells.iter().zip(&surfaces).zip(SURFACES) {
@@ -57,8 +57,8 @@ fn both_forms_of_python_have_what_the_table_names() {
 }
 
 #[test]
-fn every_public_name_of_every_surface_stands_in_the_table() {
-    let (rows, own) = (capabilities(), own_ways());
+fn every_public_name_of_every_surface_is_in_the_table() {
+    let (rows, own) = (capabilities(), language_specific());
     for (at, (names, surface)) in surfaces().iter().zip(SURFACES).enumerate() {
         let missing = missing(names, at, &rows, &own);
         assert!(missing.is_empty(), "{surface} has, and docs/parity.md has not: {missing:?}");
@@ -66,20 +66,24 @@ fn every_public_name_of_every_surface_stands_in_the_table() {
 }
 
 #[test]
-fn what_each_surface_has_in_its_own_way_is_there_and_says_why() {
+fn language_specific_features_exist_and_have_a_reason() {
     let surfaces = surfaces();
-    for row in own_ways() {
+    for row in language_specific() {
         assert!(row.why.is_some(), "{}: why?", row.about);
         for ((cell, names), surface) in row.cells.iter().zip(&surfaces).zip(SURFACES) {
             for pattern in cell.names() {
-                assert!(names.iter().any(|name| means(pattern, name)), "{}: {surface} has no {pattern}", row.about);
+                assert!(
+                    names.iter().any(|name| matches_pattern(pattern, name)),
+                    "{}: {surface} has no {pattern}",
+                    row.about
+                );
             }
         }
     }
 }
 
 #[test]
-fn a_cell_says_what_is_there_or_why_nothing_is() {
+fn a_cell_has_names_or_a_reason() {
     for unclear in ["", "not yet", "—", "— ", "Lock::put", "`Lock::put` soon", "``", "`a`,`b`"] {
         assert!(Cell::parse(unclear).is_err(), "{unclear:?}");
     }
@@ -88,7 +92,7 @@ fn a_cell_says_what_is_there_or_why_nothing_is() {
 }
 
 #[test]
-fn a_name_that_no_row_has_is_found_out() {
+fn a_name_that_is_in_no_row_is_detected() {
     let text =
         "| capability | Rust | C | C++ | Python |\n|---|---|---|---|---|\n| put | `put` | `put` | — why | `Put` |\n";
     let own = "| different in each language | Rust | C | C++ | Python | why |\n|--|--|--|--|--|--|\n| ends | — x | `*_free` | — x | — x | y |\n";
@@ -111,7 +115,7 @@ fn upper_snake(kind: ErrorKind) -> String {
 }
 
 #[test]
-fn the_three_lists_of_errors_are_one() {
+fn the_three_lists_of_errors_are_equal() {
     let (header, python) = (read(&place("include/gocore_etcd.h")), read(&place("python/gocore_etcd/_errors.py")));
     for kind in ErrorKind::ALL {
         let (name, number) = (upper_snake(kind), kind as i32);

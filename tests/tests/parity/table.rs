@@ -70,8 +70,8 @@ fn cells_of(line: &str) -> Vec<&str> {
     line.trim().trim_matches('|').split('|').map(str::trim).collect()
 }
 
-/// Whether the pattern matches the name. A star matches any text.
-pub(crate) fn means(pattern: &str, name: &str) -> bool {
+/// Whether the pattern matches the name. A star matches any string.
+pub(crate) fn matches_pattern(pattern: &str, name: &str) -> bool {
     match pattern.split_once('*') {
         None => pattern == name,
         Some((before, after)) => {
@@ -84,6 +84,7 @@ pub(crate) fn means(pattern: &str, name: &str) -> bool {
 pub(crate) fn missing(names: &BTreeSet<String>, surface: usize, rows: &[Row], own: &[Row]) -> Vec<String> {
     let named: BTreeSet<&String> = rows.iter().flat_map(|row| row.cells[surface].names()).collect();
     let patterns: Vec<&String> = own.iter().flat_map(|row| row.cells[surface].names()).collect();
-    let is_missing = |name: &&String| !named.contains(name) && !patterns.iter().any(|pattern| means(pattern, name));
+    let is_missing =
+        |name: &&String| !named.contains(name) && !patterns.iter().any(|pattern| matches_pattern(pattern, name));
     names.iter().filter(is_missing).cloned().collect()
 }

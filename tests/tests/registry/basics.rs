@@ -54,7 +54,7 @@ async fn an_update_keeps_the_lease_and_what_is_not_given() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_registered_is_refused_by_name_before_anything_is_sent() {
+async fn an_invalid_registration_is_refused_by_name_before_anything_is_sent() {
     let server = Server::plain().await;
     let ours = client_of(&server).await;
     let before = server.metrics().await.requests_of("LeaseGrant");
@@ -70,7 +70,7 @@ async fn what_cannot_be_registered_is_refused_by_name_before_anything_is_sent() 
         assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
         assert!(error.to_string().contains(&format!("{argument}: ")), "{argument}: {error}");
     }
-    let error = ours.register(billing("a"), Duration::MAX).await.expect_err("no length of time");
+    let error = ours.register(billing("a"), Duration::MAX).await.expect_err("a zero duration");
     assert!(error.to_string().contains("ttl"), "{error}");
     assert_eq!(server.metrics().await.requests_of("LeaseGrant"), before);
 }
@@ -91,7 +91,7 @@ async fn an_exclusive_registration_refuses_an_id_that_is_taken_and_leaves_it_alo
 }
 
 #[tokio::test]
-async fn a_registration_can_begin_in_the_background_while_etcd_is_away() {
+async fn a_registration_can_start_in_the_background_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     proxy.refuse();

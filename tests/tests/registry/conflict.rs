@@ -14,7 +14,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
     let mut changes = older.changes();
     assert_eq!(changes.next().await, Some(RegistrationState::Registered));
     let lease = register_elsewhere(&etcd, "new:2").await;
-    assert_eq!(timeout(SOON, changes.next()).await.expect("told"), Some(RegistrationState::Conflict));
+    assert_eq!(timeout(SOON, changes.next()).await.expect("in time"), Some(RegistrationState::Conflict));
     let change = DescriptorUpdate { address: Some("old:3".into()), ..DescriptorUpdate::default() };
     let error = older.update(change).await.expect_err("the id is the other's");
     assert_eq!(error.kind(), ErrorKind::Conflict, "{error}");
@@ -30,7 +30,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
 }
 
 #[tokio::test]
-async fn a_key_that_somebody_wrote_again_by_hand_is_taken_back() {
+async fn a_key_that_an_operator_has_overwritten_is_restored() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let registration = ours.register(billing("a:1"), LONG).await.expect("register");

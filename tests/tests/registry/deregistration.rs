@@ -23,16 +23,16 @@ async fn dropping_it_or_closing_its_client_deregisters() {
 }
 
 #[tokio::test]
-async fn with_etcd_away_deregistering_ends_within_its_limit_and_says_that_the_lease_ends_by_itself() {
+async fn while_etcd_is_unavailable_deregistering_times_out_and_reports_that_the_lease_will_expire() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(1));
     let ours = gocore_etcd_core::Client::connect(config).await.expect("connect");
     let registration = ours.register(billing("a:1"), Duration::from_secs(3)).await.expect("register");
     proxy.black_hole();
-    let began = Instant::now();
-    let error = registration.deregister().await.expect_err("etcd is away");
-    assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
+    let start_time = Instant::now();
+    let error = registration.deregister().await.expect_err("etcd is unavailable");
+    assert!(start_time.elapsed() < Duration::from_secs(5), "{:?}", start_time.elapsed());
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
     assert!(error.to_string().contains("the lease ends by itself"), "{error}");
     assert_eq!(registration.deregister().await.expect_err("the first result").to_string(), error.to_string());

@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use gocore_etcd_tests::eventually;
 
 pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 
-/// Much longer than every limit here, so that nothing comes back because a lease expires.
+/// Much longer than every timeout here, so that nothing comes back because a lease expires.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
 
 pub(crate) const KEY: &str = "/go-core/services/billing/b-1";

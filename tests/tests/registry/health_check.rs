@@ -9,12 +9,12 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::fixtures::{LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
 
-const OFTEN: Duration = Duration::from_millis(1);
+const INTERVAL: Duration = Duration::from_millis(1);
 
 /// Where the test answers one check.
 type Answer = oneshot::Sender<std::result::Result<(), &'static str>>;
 
-/// A check whose results the test gives. It panics if an answer is dropped.
+/// A check whose results the test gives. It panics if a response is dropped.
 fn scripted() -> (HealthCheck, mpsc::UnboundedReceiver<Answer>) {
     let (ask, asked) = mpsc::unbounded_channel();
     let check = HealthCheck::new(move || {
@@ -22,7 +22,7 @@ fn scripted() -> (HealthCheck, mpsc::UnboundedReceiver<Answer>) {
         drop(ask.send(answer));
         async { answered.await.expect("the test lets this check panic") }
     });
-    (check.interval(OFTEN).timeout(LONG), asked)
+    (check.interval(INTERVAL).timeout(LONG), asked)
 }
 
 fn always(outcome: std::result::Result<(), &'static str>) -> HealthCheck {
@@ -103,7 +103,11 @@ async fn the_errors_of_registering_do_not_depend_on_the_check() {
     }
     let unhealthy = register(&ours, false, SOON, always(Err("down"))).await.expect("register");
     assert_eq!(unhealthy.state(), RegistrationState::Paused);
-    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(lease), "it replaces nobody before it is healthy");
+    assert_eq!(
+        stored(&etcd).await.map(|(_, lease)| lease),
+        Some(lease),
+        "it replaces no instance before it is healthy"
+    );
     let healthy = register(&ours, false, SOON, always(Ok(()))).await.expect("register");
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
     server.kill();

@@ -1,4 +1,4 @@
-//! A paused registration: nobody sees the instance, and its owner can put it back.
+//! A paused registration: the instance is not listed, and its owner can resume it.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ async fn whoever_has_taken_the_id_meanwhile_keeps_it() {
 }
 
 #[tokio::test]
-async fn what_would_bring_a_paused_instance_back_does_not() {
+async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let registration = ours.register(billing("a:1"), LONG).await.expect("register");
@@ -77,14 +77,14 @@ async fn what_would_bring_a_paused_instance_back_does_not() {
 }
 
 #[tokio::test]
-async fn while_etcd_is_away_a_pause_is_remembered() {
+async fn while_etcd_is_unavailable_a_pause_is_remembered() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     let registration = ours.register(billing("a:1"), LONG).await.expect("register");
     proxy.cut();
     let soon = Duration::from_millis(300);
-    timeout(soon, registration.pause()).await.expect_err("etcd is away");
+    timeout(soon, registration.pause()).await.expect_err("etcd is unavailable");
     assert!(stored(&etcd).await.is_some());
     proxy.pass();
     until_gone(&etcd).await;
@@ -94,7 +94,7 @@ async fn while_etcd_is_away_a_pause_is_remembered() {
 }
 
 #[tokio::test]
-async fn a_registration_can_be_paused_before_it_has_begun() {
+async fn a_registration_can_be_paused_before_it_has_started() {
     let server = Server::plain().await;
     let ours: Client = client_of(&server).await;
     let registration = ours.register_in_background(billing("a:1"), LONG, RegisterOptions::default()).expect("valid");

@@ -49,20 +49,20 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let registration = ours.register(billing("a:1"), Duration::from_secs(2)).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
-    let mut next = async || timeout(SOON, changes.next()).await.expect("told");
+    let mut next = async || timeout(SOON, changes.next()).await.expect("in time");
     assert_eq!(next().await, Some(RegistrationState::Registered));
     proxy.black_hole();
     let change = DescriptorUpdate { address: Some("b:2".into()), ..DescriptorUpdate::default() };
     let mut updating = pin!(registration.update(change));
-    let told = async {
+    let reported = async {
         assert_eq!(next().await, Some(RegistrationState::Suspect));
         assert_eq!(next().await, Some(RegistrationState::Recovering));
     };
     tokio::select! {
         updated = &mut updating => panic!("the outage was not reported while an update waited: {updated:?}"),
-        () = told => {}
+        () = reported => {}
     }
-    let error = updating.await.expect_err("etcd is away");
+    let error = updating.await.expect_err("etcd is unavailable");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     assert_eq!(registration.info().address, "b:2", "kept for later");
     eventually(SOON, "it has expired", async || stored(&etcd).await.is_none().then_some(())).await;
@@ -87,7 +87,7 @@ async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
 }
 
 #[tokio::test]
-async fn a_registration_whose_answer_was_lost_is_settled_within_its_limit_and_leaves_one_lease() {
+async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_and_leaves_one_lease() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
@@ -99,9 +99,9 @@ async fn a_registration_whose_answer_was_lost_is_settled_within_its_limit_and_le
             let options = RegisterOptions { exclusive, timeout: Some(SOON) };
             tokio::spawn(async move { ours.register_with(billing("a:1"), LONG, options).await })
         };
-        // The grant was applied, but its answer is lost with the connection.
+        // The grant was applied, but its response is lost with the connection.
         let granted = async || (server.metrics().await.proposals() > before).then_some(());
-        eventually(SOON, "something was carried out", granted).await;
+        eventually(SOON, "a request was applied", granted).await;
         proxy.drop_connections();
         proxy.pass();
         let registration = registering.await.expect("no panic").expect("settled");

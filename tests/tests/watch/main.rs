@@ -30,16 +30,16 @@ async fn next(watch: &mut KvWatch) -> WatchUpdate {
 
 /// The state that a user builds from the updates: the keys, each with the revision of its last change.
 #[derive(Default)]
-struct Picture {
+struct Replica {
     keys: BTreeMap<Vec<u8>, i64>,
     revision: i64,
     snapshots: u32,
     coalesced: bool,
     /// The revisions of all changes.
-    told: BTreeSet<i64>,
+    reported: BTreeSet<i64>,
 }
 
-impl Picture {
+impl Replica {
     fn update(&mut self, update: WatchUpdate) {
         match update {
             WatchUpdate::Snapshot { revision, kvs } => {
@@ -51,7 +51,7 @@ impl Picture {
                 assert!(revision > self.revision, "{revision} after {}: in order, and none twice", self.revision);
                 self.revision = revision;
                 self.coalesced |= coalesced;
-                self.told.insert(revision);
+                self.reported.insert(revision);
                 for change in changes {
                     match change {
                         Change::Put(kv) => drop(self.keys.insert(kv.key, kv.mod_revision)),
@@ -79,22 +79,22 @@ impl Picture {
 }
 
 #[tokio::test]
-async fn a_caller_that_only_looks_briefly_gets_the_snapshot_and_each_change() {
+async fn a_caller_that_polls_once_at_a_time_gets_the_snapshot_and_each_change() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let mut watch = client.kv().watch("a").expect("watch");
-    let mut picture = Picture::default();
+    let mut replica = Replica::default();
     for _ in 0..3 {
         let revision = client.kv().put("a", "").await.expect("put");
-        while picture.revision < revision {
-            picture.update(poll_repeatedly(async || watch.next().await).await.expect("no error"));
+        while replica.revision < revision {
+            replica.update(poll_repeatedly(async || watch.next().await).await.expect("no error"));
         }
     }
-    assert_eq!(picture.snapshots, 1);
+    assert_eq!(replica.snapshots, 1);
 }
 
 #[tokio::test]
-async fn a_watch_begins_with_what_there_is_and_goes_on_with_every_change() {
+async fn a_watch_starts_with_a_snapshot_and_continues_with_every_change() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     client.kv().put("/w/a", "1").await.expect("put");
@@ -112,20 +112,20 @@ async fn a_watch_begins_with_what_there_is_and_goes_on_with_every_change() {
 }
 
 #[tokio::test]
-async fn a_watch_that_may_not_read_says_so_once_and_begins_when_it_may() {
+async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_granted() {
     let server = Server::restricted().await;
     let client = client_of_user(&server).await;
     let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
-    let told = timeout(SOON, watch.next()).await.expect("told").expect_err("it may not");
-    assert_eq!(told.kind(), ErrorKind::PermissionDenied, "{told}");
-    assert!(told.to_string().contains("kv.watch"), "{told}");
-    assert!(timeout(Duration::from_millis(300), watch.next()).await.is_err(), "told once");
+    let reported = timeout(SOON, watch.next()).await.expect("in time").expect_err("no permission");
+    assert_eq!(reported.kind(), ErrorKind::PermissionDenied, "{reported}");
+    assert!(reported.to_string().contains("kv.watch"), "{reported}");
+    assert!(timeout(Duration::from_millis(300), watch.next()).await.is_err(), "reported once");
     server.grant(Permission::read("/w/").with_prefix()).await;
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
 }
 
 #[tokio::test]
-async fn nothing_is_lost_or_told_twice_while_connections_break_and_the_server_restarts() {
+async fn no_event_is_lost_or_repeated_while_connections_break_and_the_server_restarts() {
     let mut server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
@@ -146,12 +146,12 @@ async fn nothing_is_lost_or_told_twice_while_connections_break_and_the_server_re
             puts
         }
     });
-    let mut picture = Picture::default();
-    picture.update(next(&mut watch).await);
-    let begun = picture.revision;
+    let mut replica = Replica::default();
+    replica.update(next(&mut watch).await);
+    let begun = replica.revision;
     for n in 0..6 {
         for _ in 0..10 {
-            picture.update(next(&mut watch).await);
+            replica.update(next(&mut watch).await);
         }
         if n == 3 {
             server.restart().await;
@@ -161,11 +161,11 @@ async fn nothing_is_lost_or_told_twice_while_connections_break_and_the_server_re
     }
     let puts = writer.await.expect("no panic");
     eventually(SOON, "etcd takes writes", async || writing.kv().put("/w/end", "").await.ok()).await;
-    picture.until(&mut watch, "/w/end").await;
-    let lost: Vec<_> = puts.into_iter().filter(|put| *put > begun && !picture.told.contains(put)).collect();
+    replica.until(&mut watch, "/w/end").await;
+    let lost: Vec<_> = puts.into_iter().filter(|put| *put > begun && !replica.reported.contains(put)).collect();
     assert_eq!(lost, Vec::<i64>::new());
-    picture.assert_true(&writing, "/w/").await;
-    assert_eq!(picture.snapshots, 1, "resumed each time, never listed again");
+    replica.assert_true(&writing, "/w/").await;
+    assert_eq!(replica.snapshots, 1, "resumed each time, never listed again");
 }
 
 #[tokio::test]
@@ -175,11 +175,11 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
     let kv = client.kv();
     let mut slow = kv.watch(Range::prefix("/w/")).expect("watch");
     let mut quick = kv.watch(Range::prefix("/w/")).expect("watch");
-    let (mut slow_picture, mut quick_picture) = (Picture::default(), Picture::default());
-    slow_picture.update(next(&mut slow).await);
+    let (mut slow_replica, mut quick_picture) = (Replica::default(), Replica::default());
+    slow_replica.update(next(&mut slow).await);
     // Make sure that the following changes arrive as events.
     kv.put("/w/begin", "").await.expect("put");
-    slow_picture.until(&mut slow, "/w/begin").await;
+    slow_replica.until(&mut slow, "/w/begin").await;
     for n in 0..60 {
         // Each transaction changes the same 100 keys in one revision.
         let puts = (0..100).map(|key| Op::put(format!("/w/{key:02}"), n.to_string()));
@@ -188,9 +188,9 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
     kv.put("/w/end", "").await.expect("put");
     quick_picture.until(&mut quick, "/w/end").await;
     quick_picture.assert_true(&client, "/w/").await;
-    slow_picture.until(&mut slow, "/w/end").await;
-    slow_picture.assert_true(&client, "/w/").await;
-    assert!(slow_picture.coalesced && slow_picture.snapshots == 1);
+    slow_replica.until(&mut slow, "/w/end").await;
+    slow_replica.assert_true(&client, "/w/").await;
+    assert!(slow_replica.coalesced && slow_replica.snapshots == 1);
 }
 
 #[tokio::test]

@@ -5,17 +5,17 @@ use gocore_etcd_core::{KeyValue, WatchOptions};
 use super::*;
 
 /// The next changes, each as its key, its value and its previous value. None stands for a missing value.
-async fn told(watch: &mut KvWatch) -> Vec<(String, Option<String>, Option<String>)> {
+async fn reported(watch: &mut KvWatch) -> Vec<(String, Option<String>, Option<String>)> {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     let value = |kv: Option<KeyValue>| kv.map(|kv| text(kv.value));
     let update = next(watch).await;
     let WatchUpdate::Changes { changes, .. } = update else { panic!("no change: {update:?}") };
-    let told = changes.into_iter().map(|change| match change {
+    let reported = changes.into_iter().map(|change| match change {
         Change::PutWithPrev { kv, prev_kv } => (text(kv.key), Some(text(kv.value)), value(prev_kv)),
         Change::DeleteWithPrev { key, prev_kv, .. } => (text(key), None, value(prev_kv)),
         change => panic!("without the previous value: {change:?}"),
     });
-    told.collect()
+    reported.collect()
 }
 
 fn one(key: &str, value: Option<&str>, before: Option<&str>) -> Vec<(String, Option<String>, Option<String>)> {
@@ -23,7 +23,7 @@ fn one(key: &str, value: Option<&str>, before: Option<&str>) -> Vec<(String, Opt
 }
 
 #[tokio::test]
-async fn a_watch_from_a_revision_tells_what_was_then_and_since_with_previous_values_over_a_lost_connection() {
+async fn a_watch_from_a_revision_reports_all_changes_with_previous_values_across_a_lost_connection() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
@@ -33,15 +33,15 @@ async fn a_watch_from_a_revision_tells_what_was_then_and_since_with_previous_val
     kv.delete("/w/a").await.expect("delete");
     let options = WatchOptions::new().start_revision(start).prev_kv(true);
     let mut watch = watching.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
-    assert_eq!(told(&mut watch).await, one("/w/a", Some("1"), Some("0")));
-    assert_eq!(told(&mut watch).await, one("/w/a", None, Some("1")));
+    assert_eq!(reported(&mut watch).await, one("/w/a", Some("1"), Some("0")));
+    assert_eq!(reported(&mut watch).await, one("/w/a", None, Some("1")));
     proxy.cut();
     kv.put("/w/b", "2").await.expect("put");
     proxy.pass();
-    assert_eq!(told(&mut watch).await, one("/w/b", Some("2"), None));
+    assert_eq!(reported(&mut watch).await, one("/w/b", Some("2"), None));
     proxy.drop_connections();
     kv.put("/w/b", "3").await.expect("put");
-    assert_eq!(told(&mut watch).await, one("/w/b", Some("3"), Some("2")));
+    assert_eq!(reported(&mut watch).await, one("/w/b", Some("3"), Some("2")));
 }
 
 #[tokio::test]
@@ -56,18 +56,18 @@ async fn a_compacted_start_gives_a_snapshot_and_previous_values_from_then_on() {
     let update = next(&mut watch).await;
     assert!(matches!(&update, WatchUpdate::Snapshot { kvs, .. } if kvs[0].value == b"1"), "{update:?}");
     client.kv().put("/w/a", "2").await.expect("put");
-    assert_eq!(told(&mut watch).await, one("/w/a", Some("2"), Some("1")));
+    assert_eq!(reported(&mut watch).await, one("/w/a", Some("2"), Some("1")));
 }
 
 #[tokio::test]
-async fn a_start_that_is_yet_to_come_is_waited_for_also_over_a_lost_connection() {
+async fn a_future_start_revision_is_awaited_also_across_a_lost_connection() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
     let now = writing.kv().put("/w", "").await.expect("put");
     let mut watch = watching.kv().watch_with("/w", WatchOptions::new().start_revision(now + 3)).expect("watch");
     for connected in [true, false, true] {
-        let update = timeout(SOON, watch.next()).await.expect("told").expect("open");
+        let update = timeout(SOON, watch.next()).await.expect("in time").expect("open");
         assert_eq!(update, WatchUpdate::Connected(connected));
         proxy.drop_connections();
     }

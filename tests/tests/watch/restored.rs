@@ -3,28 +3,28 @@
 use gocore_etcd_core::{Client, KvWatch, Range, WatchUpdate};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::{Picture, SOON, client, client_of, next};
+use crate::{Replica, SOON, client, client_of, next};
 
 async fn put(client: &Client, key: &str) -> i64 {
     eventually(SOON, "etcd takes writes", async || client.kv().put(key, "").await.ok()).await
 }
 
 /// A watch that has seen five changes, its state, and the revision of the last change.
-async fn watched(watching: &Client, writing: &Client) -> (KvWatch, Picture, i64) {
+async fn watched(watching: &Client, writing: &Client) -> (KvWatch, Replica, i64) {
     let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
-    let mut picture = Picture::default();
-    picture.update(next(&mut watch).await);
+    let mut replica = Replica::default();
+    replica.update(next(&mut watch).await);
     let mut last = 0;
     for n in 0..5 {
         last = put(writing, &format!("/w/seen{n}")).await;
     }
-    picture.until(&mut watch, "/w/seen4").await;
-    (watch, picture, last)
+    replica.until(&mut watch, "/w/seen4").await;
+    (watch, replica, last)
 }
 
 /// After the restore, the same revisions belong to other changes, even if the store has passed the watch's revision.
 #[tokio::test]
-async fn after_a_restored_backup_a_snapshot_tells_what_there_is_also_when_the_store_has_overtaken_the_watch() {
+async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch() {
     let mut server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
@@ -33,24 +33,24 @@ async fn after_a_restored_backup_a_snapshot_tells_what_there_is_also_when_the_st
     // Each start begins a new raft term.
     server.restart().await;
     server.restart().await;
-    let (mut watch, mut picture, seen) = watched(&watching, &writing).await;
+    let (mut watch, mut replica, seen) = watched(&watching, &writing).await;
     proxy.cut();
     server.restore(backup);
     server.restart().await;
     while put(&writing, "/w/new").await <= seen {}
     proxy.pass();
     put(&writing, "/w/end").await;
-    picture.until(&mut watch, "/w/end").await;
-    picture.assert_true(&writing, "/w/").await;
-    assert_eq!(picture.snapshots, 2);
+    replica.until(&mut watch, "/w/end").await;
+    replica.assert_true(&writing, "/w/").await;
+    assert_eq!(replica.snapshots, 2);
 }
 
 #[tokio::test]
-async fn a_watch_begins_anew_in_another_cluster_also_where_its_revisions_are_higher() {
+async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() {
     let mut server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
-    let (mut watch, mut picture, seen) = watched(&watching, &writing).await;
+    let (mut watch, mut replica, seen) = watched(&watching, &writing).await;
     proxy.cut();
     server.reset_as_new_cluster();
     server.restart().await;
@@ -59,13 +59,13 @@ async fn a_watch_begins_anew_in_another_cluster_also_where_its_revisions_are_hig
     proxy.pass();
     let update = next(&mut watch).await;
     assert!(matches!(update, WatchUpdate::Snapshot { .. }), "{update:?}");
-    picture.update(update);
+    replica.update(update);
     put(&writing, "/w/end").await;
-    picture.until(&mut watch, "/w/end").await;
-    picture.assert_true(&writing, "/w/").await;
+    replica.until(&mut watch, "/w/end").await;
+    replica.assert_true(&writing, "/w/").await;
 }
 
-/// The new cluster has the old id, and the watch has no answer yet that it could compare with.
+/// The new cluster has the old id, and the watch has no response yet that it could compare with.
 #[tokio::test]
 async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     let mut server = Server::plain().await;
@@ -80,12 +80,12 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     // The snapshot uses the connection that exists. The watch needs a new one.
     proxy.refuse();
     let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
-    let mut picture = Picture::default();
-    picture.update(next(&mut watch).await);
+    let mut replica = Replica::default();
+    replica.update(next(&mut watch).await);
     server.restore(backup);
     server.restart().await;
     put(&writing, "/w/end").await;
     proxy.pass();
-    picture.until(&mut watch, "/w/end").await;
-    picture.assert_true(&writing, "/w/").await;
+    replica.until(&mut watch, "/w/end").await;
+    replica.assert_true(&writing, "/w/").await;
 }

@@ -32,7 +32,7 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
     // The connection stays open, but nothing is forwarded.
     cluster.proxy(member).black_hole();
     cluster.client(member).await.kv_client().put("/w/k", "v", None).await.expect("put");
-    let update = timeout(2 * SOON, next(&mut watch)).await.expect("told, although the member is still silent");
+    let update = timeout(2 * SOON, next(&mut watch)).await.expect("reported, although the member is still silent");
     assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
 }
 

@@ -6,17 +6,17 @@ use gocore_etcd_tests::{Auth, Etcd, ServerOptions, not_run};
 use super::*;
 
 /// The TTL of a token, and the time without requests after which it has expired. etcd checks once a second.
-const LIFE: Duration = Duration::from_secs(2);
+const TOKEN_TTL: Duration = Duration::from_secs(2);
 const EXPIRED: Duration = Duration::from_secs(4);
 
 /// Before 3.5.6, etcd reports a stale token as a missing permission (etcd #14547), and an open stream keeps its token.
 #[tokio::test]
-async fn on_an_old_server_a_watch_begins_also_on_a_stream_that_has_outlived_its_token() {
+async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_token() {
     let etcd = match Etcd::old() {
         Ok(etcd) => etcd,
         Err(why) => return not_run("watches on an old server with authentication", &why),
     };
-    let auth = Auth::simple(LIFE);
+    let auth = Auth::simple(TOKEN_TTL);
     let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;
     let client = client_of_user(&server).await;
     let mut first = client.kv().watch("/go-core/first").expect("watch");
@@ -27,7 +27,7 @@ async fn on_an_old_server_a_watch_begins_also_on_a_stream_that_has_outlived_its_
 
     let mut second = client.kv().watch("/go-core/second").expect("watch");
     let mut snapshots = 0;
-    let told = loop {
+    let reported = loop {
         let putting = async {
             tokio::time::sleep(Duration::from_millis(200)).await;
             client.kv().put("/go-core/second", "").await.expect("put")
@@ -43,34 +43,34 @@ async fn on_an_old_server_a_watch_begins_also_on_a_stream_that_has_outlived_its_
         }
         assert!(snapshots < 5, "read again and again, never watched");
     };
-    println!("told of {told} after {snapshots} snapshots");
+    println!("reported {reported} after {snapshots} snapshots");
     let put = client.kv().put("/go-core/first", "").await.expect("put");
     let WatchUpdate::Changes { revision, .. } = next(&mut first).await else { panic!("resumed, not listed again") };
-    assert_eq!(revision, put, "the first goes on");
+    assert_eq!(revision, put, "the first continues");
 }
 
-/// Expects that `next` returns Unauthenticated once, and otherwise only updates that `of_no_account` accepts.
-async fn told_once<T: std::fmt::Debug>(
+/// Expects that `next` returns Unauthenticated once, and otherwise only updates that `is_ignored` accepts.
+async fn reported_once<T: std::fmt::Debug>(
     mut next: impl AsyncFnMut() -> gocore_etcd_core::Result<T>,
-    of_no_account: impl Fn(&T) -> bool,
+    is_ignored: impl Fn(&T) -> bool,
 ) {
-    let told = loop {
-        match timeout(SOON, next()).await.expect("told") {
-            Ok(update) => assert!(of_no_account(&update), "{update:?}"),
+    let reported = loop {
+        match timeout(SOON, next()).await.expect("in time") {
+            Ok(update) => assert!(is_ignored(&update), "{update:?}"),
             Err(error) => break error,
         }
     };
-    assert_eq!(told.kind(), ErrorKind::Unauthenticated, "{told}");
+    assert_eq!(reported.kind(), ErrorKind::Unauthenticated, "{reported}");
     let again = async {
         loop {
             match next().await {
-                Ok(update) if of_no_account(&update) => {}
+                Ok(update) if is_ignored(&update) => {}
                 other => return other,
             }
         }
     };
     let again = timeout(Duration::from_secs(3), again).await;
-    assert!(again.is_err(), "told once: {again:?}");
+    assert!(again.is_err(), "reported once: {again:?}");
 }
 
 fn is_connection(update: &WatchUpdate) -> bool {
@@ -78,7 +78,7 @@ fn is_connection(update: &WatchUpdate) -> bool {
 }
 
 #[tokio::test]
-async fn a_user_who_is_removed_under_a_watch_is_told_once_and_the_watch_goes_on_when_given_back() {
+async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_user_is_added_again() {
     let auth = Auth::simple(Duration::from_secs(300));
     let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
     let proxy = Proxy::start(server.address());
@@ -94,23 +94,23 @@ async fn a_user_who_is_removed_under_a_watch_is_told_once_and_the_watch_goes_on_
     operator.user_delete(auth.user.as_str()).await.expect("an operator removes the user");
     proxy.drop_connections();
     tokio::join!(
-        told_once(async || watch.next().await, is_connection),
-        told_once(async || observation.next().await, |_| false),
+        reported_once(async || watch.next().await, is_connection),
+        reported_once(async || observation.next().await, |_| false),
     );
 
-    operator.user_add(auth.user.as_str(), auth.password.as_str(), None).await.expect("and gives it back");
+    operator.user_add(auth.user.as_str(), auth.password.as_str(), None).await.expect("and adds it again");
     operator.user_grant_role(auth.user.as_str(), auth.user.as_str()).await.expect("with its role");
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
     let put = client.kv().put("/go-core/w/a", "").await.expect("put");
     let WatchUpdate::Changes { revision, .. } = next(&mut watch).await else { panic!("a change") };
     assert_eq!(revision, put);
     let leadership = client.campaign("k", "me", Duration::from_secs(30)).await.expect("campaign");
-    let leader = timeout(SOON, observation.next()).await.expect("in time").expect("goes on");
+    let leader = timeout(SOON, observation.next()).await.expect("in time").expect("the stream continues");
     assert_eq!(leader.map(|leader| leader.token), Some(leadership.token()));
 }
 
 #[tokio::test]
-async fn a_client_without_a_user_is_told_once_when_authentication_is_switched_on_under_its_watch() {
+async fn a_watch_without_a_user_reports_once_that_authentication_was_enabled() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
@@ -123,5 +123,5 @@ async fn a_client_without_a_user_is_told_once_when_authentication_is_switched_on
     operator.user_grant_role("root", "root").await.expect("role");
     operator.auth_enable().await.expect("an operator switches authentication on");
     proxy.drop_connections();
-    told_once(async || watch.next().await, is_connection).await;
+    reported_once(async || watch.next().await, is_connection).await;
 }

@@ -17,7 +17,7 @@ impl Cluster {
         self.0.settings.token.is_some()
     }
 
-    /// Checks the password and issues a token. The revision is that of the answer's header.
+    /// Checks the password and issues a token. The revision is that of the response's header.
     pub(crate) async fn authenticate(
         &self,
         member: usize,

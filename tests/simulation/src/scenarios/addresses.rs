@@ -91,7 +91,7 @@ fn reset(cluster: &Cluster, member: usize) {
     CLIENTS.iter().for_each(|client| cluster.reset(client, member));
 }
 
-/// Reads and writes now and then. Calls may fail, but no answer is the stray cluster's.
+/// Reads and writes now and then. Calls may fail, but no response is the stray cluster's.
 async fn call(client: Client, name: &'static str) {
     loop {
         let read = client.kv().list(Range::key("k")).await.map(|listing| listing.revision);

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{failed, now, say};
+use crate::{emit, failed, now};
 
 #[derive(Serialize, Deserialize)]
 struct Settings {
@@ -23,7 +23,7 @@ pub(crate) struct Configuration {
 
 impl Configuration {
     /// Executes a command about configuration. Returns false if `what` is another command.
-    pub(crate) async fn obey(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
+    pub(crate) async fn execute(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
         let text = |field: &str| command[field].as_str().unwrap_or_default();
         match what {
             "configure" => {
@@ -31,13 +31,13 @@ impl Configuration {
                     .path(text("path"))
                     .overlay(client.config_source(text("name"))?);
                 settings.on_change(|old, new| {
-                    let (was, is) = (shown(old), shown(new));
-                    say(json!({"event": "changed", "old": was, "new": is, "at_ns": now()}));
+                    let (was, is) = (describe(old), describe(new));
+                    emit(json!({"event": "changed", "old": was, "new": is, "at_ns": now()}));
                 });
                 settings
-                    .on_error(|error| say(json!({"event": "refused", "message": error.to_string(), "at_ns": now()})));
+                    .on_error(|error| emit(json!({"event": "refused", "message": error.to_string(), "at_ns": now()})));
                 settings.start_watch().await?;
-                say(json!({"event": "configured", "is": shown(&settings.get()), "at_ns": now()}));
+                emit(json!({"event": "configured", "is": describe(&settings.get()), "at_ns": now()}));
                 self.settings = Some(Arc::new(settings));
             }
             "save_config" => {
@@ -52,9 +52,9 @@ impl Configuration {
                     document.insert("port".to_owned(), port.into());
                 }
                 let revision = client.config_source(text("name"))?.save(&Document::new(document)).await?;
-                say(json!({"event": "saved", "revision": revision, "at_ns": now()}));
+                emit(json!({"event": "saved", "revision": revision, "at_ns": now()}));
             }
-            "load_config" => say_document(Some(&client.config_source(text("name"))?.load().await?)),
+            "load_config" => emit_document(Some(&client.config_source(text("name"))?.load().await?)),
             "watch_config" => drop(tokio::spawn(report(client.config_source(text("name"))?.watch()?))),
             _ => return Ok(false),
         }
@@ -65,17 +65,17 @@ impl Configuration {
 async fn report(mut watch: ConfigWatch) {
     loop {
         match watch.next().await {
-            Ok(change) => say_document(change.document.as_ref()),
+            Ok(change) => emit_document(change.document.as_ref()),
             Err(error) if error.kind() == ErrorKind::Closed => return,
             Err(error) => failed("watch_config", &error),
         }
     }
 }
 
-fn say_document(document: Option<&Document>) {
-    say(json!({"event": "config", "document": document.map(Document::to_json), "at_ns": now()}));
+fn emit_document(document: Option<&Document>) {
+    emit(json!({"event": "config", "document": document.map(Document::to_json), "at_ns": now()}));
 }
 
-fn shown(settings: &Settings) -> String {
+fn describe(settings: &Settings) -> String {
     format!("greeting {}, port {}", settings.greeting, settings.port)
 }

@@ -19,7 +19,7 @@
 //! | `{"do":"resign"}` | `resigned` |
 //! | `{"do":"leader","key":…}` | `leader` (`identity`, `token`, `revision`; null when there is none) |
 //! | `{"do":"observe","key":…}` | `observed` for the current leader and for each change, with the fields of `leader` |
-//! | `{"do":"stand","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
+//! | `{"do":"run_candidacy","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
 //! | `{"do":"register","name":…,"id":…,"address":…,"ttl_ms":…,"metadata":{…}}` | `registered` (`key`, `lease`, `at_ns`), then `registration` (`state`, in lower case) for each change of its state |
 //! | `{"do":"update","address":…}` | `updated` |
 //! | `{"do":"deregister"}` | `deregistered` |
@@ -27,15 +27,15 @@
 //! | `{"do":"pick","name":…}` | `picked` (`id`, `address`, `at_ns`), when a live view has an instance |
 //! | `{"do":"watch_service","name":…}` | `service` for each event: `type` (`added`, `modified`, `removed`), `id`, `address`, `metadata` (as above), `revision`, `at_ns` |
 //! | `{"do":"configure","name":…,"path":…}` | `configured` (`is`), then `changed` (`old`, `new`) for each change of a file with an overlay in etcd; the values have the form `greeting G, port P`. `refused` (`message`) for an invalid one, such as a port above 65535 |
-//! | `{"do":"save_config","name":…,"greeting":…,"port":…}` | `saved` (`revision`), after saving a document with these fields in etcd; both are optional. With `document`, any document as JSON text |
-//! | `{"do":"load_config","name":…}` | `config` (`document`: JSON text) |
+//! | `{"do":"save_config","name":…,"greeting":…,"port":…}` | `saved` (`revision`), after saving a document with these fields in etcd; both are optional. With `document`, any document as a JSON string |
+//! | `{"do":"load_config","name":…}` | `config` (`document`: a JSON string) |
 //! | `{"do":"watch_config","name":…}` | `config` for the current document and for each change; `document` is null if there is none |
-//! | `{"do":"close"}` | `closed`, and the process ends |
+//! | `{"do":"close"}` | `closed`, and the process exits |
 //!
 //! If the variable `GOCORE_ETCD_AGENT_CACHE` names a directory, the client is lazy and has it as its `cache_dir`.
 //!
-//! The program for the Go package, in `tests/interop/go`, supports the commands that this package can execute. Only these
-//! two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
+//! The program for the Go package, in `tests/interop/go`, supports the commands that this package can execute. Only
+//! these two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
 //!
 //! Each failure is reported as `failed` (`do`, `kind`, `message`). Times are in nanoseconds of CLOCK_BOOTTIME.
 
@@ -72,7 +72,7 @@ async fn main() {
         Ok(client) => client,
         Err(error) => return failed("connect", &error),
     };
-    say(json!({"event": "connected"}));
+    emit(json!({"event": "connected"}));
 
     let mut agent = Agent {
         client,
@@ -85,7 +85,7 @@ async fn main() {
     while let Ok(Some(line)) = lines.next_line().await {
         let command: Value = serde_json::from_str(&line).unwrap_or_default();
         let what = command["do"].as_str().unwrap_or_default();
-        if let Err(error) = agent.obey(what, &command).await {
+        if let Err(error) = agent.execute(what, &command).await {
             failed(what, &error);
         }
         if what == "close" {
@@ -103,53 +103,53 @@ struct Agent {
 }
 
 impl Agent {
-    async fn obey(&mut self, what: &str, command: &Value) -> Result<()> {
+    async fn execute(&mut self, what: &str, command: &Value) -> Result<()> {
         let text = |field: &str| command[field].as_str().unwrap_or_default().to_owned();
         let (key, ttl) = (text("key"), Duration::from_millis(command["ttl_ms"].as_u64().unwrap_or(0)));
         match what {
             "lock" => {
-                say(json!({"event": "waiting", "key": key}));
+                emit(json!({"event": "waiting", "key": key}));
                 let lock = self.client.lock_with(&key, ttl, LockOptions::new().shared(command["shared"] == 1)).await?;
                 self.acquired(lock);
             }
             "try_lock" => match self.client.try_lock(&key, ttl).await? {
                 Some(lock) => self.acquired(lock),
-                None => say(json!({"event": "not_acquired", "key": key})),
+                None => emit(json!({"event": "not_acquired", "key": key})),
             },
             "is_held" => {
                 let held = self.lock.as_ref().is_some_and(Lock::is_held);
-                say(json!({"event": "held", "held": held, "at_ns": now()}));
+                emit(json!({"event": "held", "held": held, "at_ns": now()}));
             }
             "put" => {
                 let put = Op::put(key, text("value"));
                 // `lock.put` would refuse locally after a loss. Here etcd must decide.
                 let txn = self.lock.iter().fold(Txn::new(), Txn::guarded_by).then(put);
                 let result = self.client.kv().commit(txn).await?;
-                say(json!({"event": "written", "revision": result.revision}));
+                emit(json!({"event": "written", "revision": result.revision}));
             }
             "unlock" => {
                 if let Some(lock) = self.lock.take() {
                     lock.unlock().await?;
                 }
-                say(json!({"event": "unlocked", "at_ns": now()}));
+                emit(json!({"event": "unlocked", "at_ns": now()}));
             }
             "count" => {
                 let turns = command["turns"].as_u64().unwrap_or(0);
                 for _ in 0..turns {
-                    self.turn(&key, ttl, &text("counter")).await?;
+                    self.increment(&key, ttl, &text("counter")).await?;
                 }
-                say(json!({"event": "counted", "turns": turns}));
+                emit(json!({"event": "counted", "turns": turns}));
             }
             "campaign" | "is_leader" | "lead_put" | "proclaim" | "resign" | "leader" | "observe" | "stand" => {
                 self.elect(what, &key, &text("identity"), ttl, command).await?;
             }
             "close" => {
                 self.client.close().await?;
-                say(json!({"event": "closed"}));
+                emit(json!({"event": "closed"}));
             }
-            other if self.services.obey(&self.client, other, command).await? => {}
-            other if self.configuration.obey(&self.client, other, command).await? => {}
-            other => say(json!({"event": "failed", "do": other, "kind": "Unknown", "message": "no such command"})),
+            other if self.services.execute(&self.client, other, command).await? => {}
+            other if self.configuration.execute(&self.client, other, command).await? => {}
+            other => emit(json!({"event": "failed", "do": other, "kind": "Unknown", "message": "no such command"})),
         }
         Ok(())
     }
@@ -158,44 +158,44 @@ impl Agent {
         let text = |field: &str| command[field].as_str().unwrap_or_default().to_owned();
         match (what, &self.leadership) {
             ("campaign", _) => {
-                say(json!({"event": "campaigning", "key": key}));
+                emit(json!({"event": "campaigning", "key": key}));
                 self.leads(self.client.campaign(key, identity, ttl).await?);
             }
             ("is_leader", leadership) => {
                 let leads = leadership.as_ref().is_some_and(Leadership::is_leader);
-                say(json!({"event": "leads", "leads": leads, "at_ns": now()}));
+                emit(json!({"event": "leads", "leads": leads, "at_ns": now()}));
             }
             ("lead_put", leadership) => {
                 let txn = leadership.iter().fold(Txn::new(), Txn::guarded_by).then(Op::put(key, text("value")));
                 let result = self.client.kv().commit(txn).await?;
-                say(json!({"event": "written", "revision": result.revision}));
+                emit(json!({"event": "written", "revision": result.revision}));
             }
             ("proclaim", Some(leadership)) => {
                 leadership.proclaim(identity).await?;
-                say(json!({"event": "proclaimed", "at_ns": now()}));
+                emit(json!({"event": "proclaimed", "at_ns": now()}));
             }
             ("resign", Some(leadership)) => {
                 leadership.resign().await?;
-                say(json!({"event": "resigned", "at_ns": now()}));
+                emit(json!({"event": "resigned", "at_ns": now()}));
             }
-            ("leader", _) => say(shown("leader", self.client.leader(key).await?)),
+            ("leader", _) => emit(describe("leader", self.client.leader(key).await?)),
             ("observe", _) => drop(tokio::spawn(report(self.client.observe(key)?))),
             ("stand", _) => {
                 let candidacy = self.client.candidacy(key, identity, ttl)?;
-                tokio::spawn(stand(candidacy, self.client.clone(), text("journal")));
+                tokio::spawn(run_candidacy(candidacy, self.client.clone(), text("journal")));
             }
-            (what, _) => say(json!({"event": "failed", "do": what, "kind": "Unknown", "message": "no leadership"})),
+            (what, _) => emit(json!({"event": "failed", "do": what, "kind": "Unknown", "message": "no leadership"})),
         }
         Ok(())
     }
 
     fn leads(&mut self, leadership: Leadership) {
         let (key, identity, token) = (leadership.key(), leadership.identity(), leadership.token());
-        say(json!({"event": "leading", "key": key, "identity": &*identity, "token": token, "at_ns": now()}));
+        emit(json!({"event": "leading", "key": key, "identity": &*identity, "token": token, "at_ns": now()}));
         let loss = leadership.loss();
         tokio::spawn(async move {
             if loss.await {
-                say(json!({"event": "lost", "at_ns": now()}));
+                emit(json!({"event": "lost", "at_ns": now()}));
             }
         });
         self.leadership = Some(leadership);
@@ -203,7 +203,7 @@ impl Agent {
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
     /// others.
-    async fn turn(&self, key: &str, ttl: Duration, counter: &str) -> Result<()> {
+    async fn increment(&self, key: &str, ttl: Duration, counter: &str) -> Result<()> {
         let kv = self.client.kv();
         let lock = self.client.lock(key, ttl).await?;
         let before = kv.get(counter).await?.map_or(0, |kv| number(&kv.value));
@@ -217,11 +217,11 @@ impl Agent {
     }
 
     fn acquired(&mut self, lock: Lock) {
-        say(json!({"event": "acquired", "key": lock.key(), "token": lock.token(), "at_ns": now()}));
+        emit(json!({"event": "acquired", "key": lock.key(), "token": lock.token(), "at_ns": now()}));
         let loss = lock.loss();
         tokio::spawn(async move {
             if loss.await {
-                say(json!({"event": "lost", "at_ns": now()}));
+                emit(json!({"event": "lost", "at_ns": now()}));
             }
         });
         self.lock = Some(lock);
@@ -231,14 +231,14 @@ impl Agent {
 async fn report(mut observation: Observation) {
     loop {
         match observation.next().await {
-            Ok(leader) => say(shown("observed", leader)),
+            Ok(leader) => emit(describe("observed", leader)),
             Err(error) if error.kind() == ErrorKind::Closed => return,
             Err(error) => failed("observe", &error),
         }
     }
 }
 
-fn shown(event: &str, leader: Option<Leader>) -> Value {
+fn describe(event: &str, leader: Option<Leader>) -> Value {
     let Some(Leader { identity, token, revision, .. }) = leader else {
         return json!({"event": event, "identity": null, "token": null, "revision": null, "at_ns": now()});
     };
@@ -246,7 +246,7 @@ fn shown(event: &str, leader: Option<Leader>) -> Value {
 }
 
 /// Leads whenever the candidacy wins.
-async fn stand(mut candidacy: Candidacy, client: Client, journal: String) {
+async fn run_candidacy(mut candidacy: Candidacy, client: Client, journal: String) {
     loop {
         match candidacy.changed().await {
             Ok(CandidacyState::Leading { .. }) => {
@@ -269,9 +269,9 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
     if !leadership.is_leader() {
         return;
     }
-    say(json!({"event": "leading", "identity": &*identity, "token": token, "at_ns": from}));
+    emit(json!({"event": "leading", "identity": &*identity, "token": token, "at_ns": from}));
     let (mut writing, mut proclaiming) = (JoinSet::new(), JoinSet::new());
-    let (mut until, mut turn, mut late) = (from, 0, 0);
+    let (mut until, mut increment, mut late) = (from, 0, 0);
     while late < 100 {
         let moment = now();
         if late == 0 && leadership.is_leader() {
@@ -279,19 +279,19 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
         } else {
             late += 1;
         }
-        if turn % 20 == 0 || late == 1 {
-            say(json!({"event": "believes", "token": token, "from_ns": from, "until_ns": until}));
+        if increment % 20 == 0 || late == 1 {
+            emit(json!({"event": "believes", "token": token, "from_ns": from, "until_ns": until}));
             if writing.try_join_next().is_some() || writing.is_empty() {
                 let txn = Txn::new().guarded_by(&**leadership).then(Op::put(journal, token.to_string()));
                 let kv = client.kv();
                 writing.spawn(async move { kv.commit(txn).await });
             }
         }
-        if turn % 200 == 199 && (proclaiming.try_join_next().is_some() || proclaiming.is_empty()) {
-            let (leadership, identity) = (leadership.clone(), format!("{identity}#{turn}"));
+        if increment % 200 == 199 && (proclaiming.try_join_next().is_some() || proclaiming.is_empty()) {
+            let (leadership, identity) = (leadership.clone(), format!("{identity}#{increment}"));
             proclaiming.spawn(async move { leadership.proclaim(&identity).await });
         }
-        turn += 1;
+        increment += 1;
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
@@ -305,9 +305,9 @@ fn now() -> u64 {
 }
 
 fn failed(what: &str, error: &Error) {
-    say(json!({"event": "failed", "do": what, "kind": format!("{:?}", error.kind()), "message": error.to_string()}));
+    emit(json!({"event": "failed", "do": what, "kind": format!("{:?}", error.kind()), "message": error.to_string()}));
 }
 
-fn say(event: Value) {
+fn emit(event: Value) {
     println!("{event}");
 }

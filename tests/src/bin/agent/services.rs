@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Descriptor, DescriptorUpdate, Registration, RegistrationChanges, Result, ServiceWatch};
 use serde_json::{Value, json};
 
-use crate::{failed, now, say};
+use crate::{emit, failed, now};
 
 /// The instance that the agent has registered.
 #[derive(Default)]
@@ -15,7 +15,7 @@ pub(crate) struct Services {
 
 impl Services {
     /// Executes a command about services. Returns false if `what` is another command.
-    pub(crate) async fn obey(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
+    pub(crate) async fn execute(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
         let text = |field: &str| command[field].as_str().unwrap_or_default();
         match (what, &self.registration) {
             ("register", _) => {
@@ -26,30 +26,30 @@ impl Services {
                 }
                 let registration = client.register(instance, ttl).await?;
                 let (key, lease) = (registration.key(), registration.lease_id());
-                say(json!({"event": "registered", "key": key, "lease": lease, "at_ns": now()}));
+                emit(json!({"event": "registered", "key": key, "lease": lease, "at_ns": now()}));
                 tokio::spawn(report_states(registration.changes()));
                 self.registration = Some(registration);
             }
             ("update", Some(registration)) => {
                 let address = Some(text("address").to_owned());
                 registration.update(DescriptorUpdate { address, metadata: None }).await?;
-                say(json!({"event": "updated", "at_ns": now()}));
+                emit(json!({"event": "updated", "at_ns": now()}));
             }
             ("deregister", Some(registration)) => {
                 registration.deregister().await?;
-                say(json!({"event": "deregistered", "at_ns": now()}));
+                emit(json!({"event": "deregistered", "at_ns": now()}));
             }
             ("discover", _) => {
                 let found = client.discover(text("name")).await?;
                 let instances = found.instances.iter().map(|it| format!("{}={}{}", it.id, it.address, tags(it)));
                 let instances = instances.collect::<Vec<_>>().join(" ");
-                say(json!({"event": "instances", "instances": instances, "revision": found.revision}));
+                emit(json!({"event": "instances", "instances": instances, "revision": found.revision}));
             }
             ("pick", _) => {
                 let view = client.service_view(text("name"))?;
                 view.wait_synced(1).await?;
                 let Descriptor { id, address, .. } = view.pick().unwrap_or_default();
-                say(json!({"event": "picked", "id": id, "address": address, "at_ns": now()}));
+                emit(json!({"event": "picked", "id": id, "address": address, "at_ns": now()}));
             }
             ("watch_service", _) => drop(tokio::spawn(report_events(client.watch_service(text("name"))?))),
             _ => return Ok(false),
@@ -64,14 +64,14 @@ fn tags(instance: &Descriptor) -> String {
 
 async fn report_states(mut changes: RegistrationChanges) {
     while let Some(state) = changes.next().await {
-        say(json!({"event": "registration", "state": format!("{state:?}").to_lowercase(), "at_ns": now()}));
+        emit(json!({"event": "registration", "state": format!("{state:?}").to_lowercase(), "at_ns": now()}));
     }
 }
 
 async fn report_events(mut watch: ServiceWatch) {
     loop {
         match watch.next().await {
-            Ok(event) => say(json!({
+            Ok(event) => emit(json!({
                 "event": "service",
                 "type": format!("{:?}", event.kind).to_lowercase(),
                 "id": event.info.id,

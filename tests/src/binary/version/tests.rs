@@ -19,7 +19,7 @@ fn the_lease_fixes_are_known_per_release_line() {
 }
 
 #[test]
-fn what_is_no_version_is_refused() {
+fn an_invalid_version_is_refused() {
     for text in ["", "3", "3.5", "three", "3.5.x"] {
         assert!(text.parse::<Version>().is_err(), "{text}");
     }

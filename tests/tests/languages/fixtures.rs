@@ -1,4 +1,4 @@
-//! Helpers that set up the situations of these tests.
+//! Fixtures and helpers for these tests.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use gocore_etcd_tests::process::Event;
 use gocore_etcd_tests::{Agent, not_run};
 use serde_json::{Value, json};
 
-/// The limit for things that normally happen at once, on a machine that is busy with other tests.
+/// The timeout for things that normally happen at once, on a machine that is busy with other tests.
 pub(crate) const SOON: Duration = Duration::from_secs(60);
 
 /// The agent programs, one per language, built once for all tests of this process.
@@ -37,7 +37,7 @@ pub(crate) fn ask(agent: &mut Agent, command: Value) {
     agent.send(&command).expect("the agent listens");
 }
 
-/// Tells an agent to acquire the lock `k`.
+/// Asks an agent to acquire the lock `k`.
 pub(crate) fn ask_lock(agent: &mut Agent, ttl: Duration) {
     ask(agent, json!({"do": "lock", "key": "k", "ttl_ms": ttl.as_millis() as u64}));
 }
@@ -45,9 +45,9 @@ pub(crate) fn ask_lock(agent: &mut Agent, ttl: Duration) {
 /// Whether an agent reports that it holds its lock.
 pub(crate) async fn is_held(holder: &mut Agent) -> bool {
     ask(holder, json!({"do": "is_held"}));
-    says_held(&holder.expect("held", SOON).await)
+    reports_held(&holder.expect("held", SOON).await)
 }
 
-pub(crate) fn says_held(event: &Event) -> bool {
+pub(crate) fn reports_held(event: &Event) -> bool {
     event.body["held"].as_bool().expect("held")
 }

@@ -1,4 +1,4 @@
-//! The listening socket of a proxy. It accepts connections, refuses them, or ignores their SYN ("deaf").
+//! The listening socket of a proxy. It accepts connections, refuses them, or ignores their SYN.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -15,7 +15,7 @@ use crate::port::Port;
 
 const BACKLOG: libc::c_int = 1024;
 
-pub(super) struct Door {
+pub(super) struct Listener {
     port: Port,
     state: Mutex<State>,
 }
@@ -25,24 +25,24 @@ struct State {
     /// Present while the port listens.
     listener: Option<TcpListener>,
     /// The port listens, but SYNs are ignored.
-    deaf: bool,
-    /// Our own connection, which fills the accept queue while the socket is deaf.
+    ignores_syn: bool,
+    /// Our own connection, which fills the accept queue while SYNs are ignored.
     plug: Option<BlockingStream>,
     /// The local addresses of earlier plugs. They are still in the accept queue and must be skipped.
     pulled: Vec<SocketAddr>,
     /// Connections that were established before the socket was closed.
     arrived: VecDeque<(TcpStream, SocketAddr)>,
-    /// The task that waits in [`Door::next`].
+    /// The task that waits in [`Listener::next`].
     waker: Option<Waker>,
-    shut: bool,
+    close: bool,
 }
 
-impl Door {
+impl Listener {
     /// Starts to listen. Like all changes, this must be called in the context of a tokio runtime.
-    pub(super) fn open() -> io::Result<Door> {
-        let door = Door { port: Port::reserve()?, state: Mutex::default() };
-        door.let_in()?;
-        Ok(door)
+    pub(super) fn open() -> io::Result<Listener> {
+        let listener = Listener { port: Port::reserve()?, state: Mutex::default() };
+        listener.accept()?;
+        Ok(listener)
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -50,9 +50,9 @@ impl Door {
     }
 
     /// Accepts connections from now on.
-    pub(super) fn let_in(&self) -> io::Result<()> {
+    pub(super) fn accept(&self) -> io::Result<()> {
         let mut state = self.state();
-        state.deaf = false;
+        state.ignores_syn = false;
         if let Some(plug) = state.plug.take() {
             state.pulled.extend(plug.local_addr());
         }
@@ -70,13 +70,13 @@ impl Door {
         if let Some(listener) = state.listener.take() {
             // Connections in the accept queue were established before, so they must still be served.
             let listener = listener.into_std()?;
-            while let (false, Ok((stream, from))) = (state.deaf, listener.accept()) {
+            while let (false, Ok((stream, from))) = (state.ignores_syn, listener.accept()) {
                 stream.set_nonblocking(true)?;
                 state.arrived.push_back((TcpStream::from_std(stream)?, from));
             }
             stop_listening(&listener)?;
         }
-        state.deaf = false;
+        state.ignores_syn = false;
         state.plug = None;
         state.pulled.clear();
         state.wake();
@@ -86,10 +86,10 @@ impl Door {
     /// Ignores connections from now on: with a full accept queue, Linux drops each SYN, and the client hangs.
     pub(super) fn ignore(&self) -> io::Result<()> {
         let mut state = self.state();
-        if state.deaf {
+        if state.ignores_syn {
             return Ok(());
         }
-        state.deaf = true;
+        state.ignores_syn = true;
         if state.listener.is_none() {
             state.listener = Some(self.port.listen()?);
         }
@@ -102,11 +102,11 @@ impl Door {
         Ok(())
     }
 
-    /// Closes the socket permanently. [`next`](Door::next) then returns None.
-    pub(super) fn shut(&self) {
+    /// Closes the socket permanently. [`next`](Listener::next) then returns None.
+    pub(super) fn close(&self) {
         let mut state = self.state();
         state.listener = None;
-        state.shut = true;
+        state.close = true;
         state.wake();
     }
 
@@ -118,13 +118,13 @@ impl Door {
     fn poll_next(&self, cx: &mut Context<'_>) -> Poll<Option<(TcpStream, SocketAddr)>> {
         let mut state = self.state();
         state.waker = Some(cx.waker().clone());
-        if state.shut {
+        if state.close {
             return Poll::Ready(None);
         }
         if let Some(arrived) = state.arrived.pop_front() {
             return Poll::Ready(Some(arrived));
         }
-        while let (Some(listener), false) = (&state.listener, state.deaf) {
+        while let (Some(listener), false) = (&state.listener, state.ignores_syn) {
             match listener.poll_accept(cx) {
                 Poll::Pending => break,
                 Poll::Ready(Ok((_, from))) if state.pulled.contains(&from) => {
