@@ -6,6 +6,7 @@ mod history;
 mod list;
 mod value;
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
@@ -100,6 +101,9 @@ enum Command {
         /// Compare with a version from the history instead of a file
         #[arg(long, conflicts_with = "file")]
         version: Option<i64>,
+        /// Show what `import --recursive` would change
+        #[arg(long, conflicts_with = "version")]
+        recursive: bool,
     },
     /// Write a configuration to a YAML file that only its owner can read
     #[command(after_help = "Example: gocore-etcd config export billing billing.yaml")]
@@ -116,6 +120,9 @@ enum Command {
         name: String,
         /// The file, or - for standard input
         file: String,
+        /// Also delete nested configurations, such as NAME/eu
+        #[arg(long)]
+        recursive: bool,
         /// Print the difference, and change nothing
         #[arg(long)]
         dry_run: bool,
@@ -184,19 +191,19 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         Command::Edit { name, recording } => {
             recording.run(open(&name)?, &name, async |source| edit::run(source, &name).await).await?;
         }
-        Command::Diff { name, file, version } => {
+        Command::Diff { name, file, version, recursive } => {
             let differs = match file {
-                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, "", &file).await?,
+                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?,
                 None => diff_version(&open(&name)?, &name, version).await?,
             };
             return Ok(ExitCode::from(u8::from(differs)));
         }
         Command::Export { name, file } => file::write(&load(&open(&name)?).await?, &file)?,
-        Command::Import { name, file, dry_run: true, .. } => {
-            diff(&open(&name)?, &name, &file::read(&file)?, "", &file).await?;
+        Command::Import { name, file, recursive, dry_run: true, .. } => {
+            diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?;
         }
-        Command::Import { name, file, recording, .. } => {
-            recording.run(open(&name)?, &name, async |source| import(source, &name, &file).await).await?;
+        Command::Import { name, file, recursive, recording, .. } => {
+            recording.run(open(&name)?, &name, async |source| import(source, &name, &file, recursive).await).await?;
         }
         Command::History { name } => history::list(&open(&name)?, output).await?,
         Command::Rollback { name, version, dry_run: true, .. } => {
@@ -229,11 +236,32 @@ fn warned(document: Document) -> Document {
 async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Output) -> Outcome<()> {
     let document = load(source).await?;
     let Some(path) = path else {
-        return if output.json { json_text(&document.to_json()) } else { text(&document.to_yaml()) };
+        if !output.json {
+            return text(&document.to_yaml());
+        }
+        warn_of_json(&changed_by_json(&document));
+        return json_text(&document.to_json());
     };
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
     let value = document.written().find(&path).ok_or_else(not_found)?;
-    if output.json { json_text(&value::to_json(&value.value())) } else { text(&(value::shown(&value) + "\n")) }
+    if !output.json {
+        return text(&(value::shown(&value) + "\n"));
+    }
+    warn_of_json(&value.changed_by_json(&path));
+    json_text(&value::to_json(&value.value()))
+}
+
+fn changed_by_json(document: &Document) -> Vec<String> {
+    Written::Map((*document.written()).clone()).changed_by_json("")
+}
+
+/// The warnings do not contain the values, which may be secrets.
+fn warn_of_json(paths: &[String]) {
+    for path in paths {
+        say(&format!(
+            "warning: {path}: JSON changes how this value is written, so a program that expects a string would read another one; omit --json, or store the value with `config set --text`"
+        ));
+    }
 }
 
 async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> Outcome<()> {
@@ -262,25 +290,38 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
     Ok(())
 }
 
-async fn import(source: &EtcdSource, name: &str, file: &str) -> Outcome<()> {
+async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> Outcome<()> {
     let document = file::read(file)?;
-    let nested = match Editor(source).nested_key_replaced_by(&document).await {
-        // A user who may only write can still import.
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => None,
-        nested => nested?,
+    let (revision, nested) = if recursive {
+        (source.save(&document).await?, None)
+    } else {
+        Editor(source).save_keeping_nested(&document).await?
     };
-    let revision = source.save(&document).await?;
-    if let Some(key) = nested {
-        say(&format!("warning: keys such as {key} were deleted, and may have belonged to a nested configuration"));
-    }
+    say_that_nested_keys_stay(nested);
     say(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }
 
+fn say_that_nested_keys_stay(example: Option<String>) {
+    if let Some(key) = example {
+        say(&format!(
+            "warning: keys such as {key} may belong to a nested configuration and stay; `import --recursive` deletes them"
+        ));
+    }
+}
+
 /// Prints what saving `new` would change. Returns whether there is a difference. `malformed` has the lines for new
-/// values that are not valid YAML.
-async fn diff(source: &EtcdSource, name: &str, new: &Document, malformed: &str, label: &str) -> Outcome<bool> {
-    let (stored, stored_malformed) = Editor(source).load_readable().await?;
+/// values that are not valid YAML. Nested configurations count only if `recursive` is set.
+async fn diff(
+    source: &EtcdSource,
+    name: &str,
+    new: &Document,
+    malformed: &str,
+    label: &str,
+    recursive: bool,
+) -> Outcome<bool> {
+    let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
+    say_that_nested_keys_stay(nested);
     let stored = warned(stored);
     let (old_text, new_text) =
         (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));
@@ -294,11 +335,11 @@ async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> 
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
     let (document, malformed) = Editor(source).load_readable_version(version).await?;
     document.warnings().iter().for_each(|warning| say(&format!("warning: {label}: {warning}")));
-    diff(source, name, &document, &malformed, &label).await
+    diff(source, name, &document, &malformed, &label, true).await
 }
 
 async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
-    let mut watch = source.watch()?;
+    let (mut watch, mut warned) = (source.watch()?, BTreeSet::new());
     loop {
         let change = match watch.next().await {
             Ok(change) => change,
@@ -312,6 +353,8 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
         };
         let values = change.document.as_ref().map(Document::written);
         if output.json {
+            let paths = change.document.as_ref().map(changed_by_json).unwrap_or_default();
+            warn_of_json(&paths.into_iter().filter(|path| warned.insert(path.clone())).collect::<Vec<_>>());
             let document = change.document.as_ref().and_then(|it| serde_json::from_str(&it.to_json()).ok());
             let document: Option<serde_json::Value> = document;
             let value = json!({"revision": change.revision, "changed": change.changed, "document": document});

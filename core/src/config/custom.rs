@@ -4,7 +4,7 @@
 //! takes from a stream on a thread of its own, and answers.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, pending};
@@ -12,12 +12,16 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::document::Document;
-use super::source::{ConfigChange, Source, SourceWatch, changed_paths};
+use super::source::{ConfigChange, PendingLoad, Source, SourceWatch, changed_paths};
 use crate::error::{Error, ErrorKind, Result};
-use crate::time::Deadline;
+use crate::time::{Backoff, Deadline};
 
 /// How long a request may take by default. A program must be able to start while an overlay hangs.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How long a watch waits before it repeats a load that has failed, unless its poll interval is shorter.
+const MIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How many requests may wait for the program.
 const MAX_QUEUED_REQUESTS: usize = 16;
@@ -31,9 +35,9 @@ pub struct CustomSourceOptions {
     pub is_writable: bool,
     /// How long a request may take. Zero is the default.
     pub timeout: Duration,
-    /// How often a watch loads the document again. Zero is never.
+    /// How often a watch loads the document again. Zero: only after a notification or a failure.
     pub poll_interval: Duration,
-    /// A source whose changes make a watch load the document again. Without it and without polling, there is no watch.
+    /// A source whose changes make a watch load the document again.
     pub trigger: Option<Arc<dyn Source>>,
 }
 
@@ -50,13 +54,22 @@ struct Inner {
 }
 
 /// Makes the watches of a source load the document now. It does not keep the source alive.
-#[derive(Clone, Default)]
-pub struct SourceNotifier(watch::Sender<()>);
+#[derive(Clone)]
+pub struct SourceNotifier {
+    name: Arc<str>,
+    watches: watch::Sender<()>,
+    has_warned: Arc<AtomicBool>,
+}
 
 impl SourceNotifier {
-    /// Never waits.
+    /// Never waits. Logs a warning the first time that there is no watch.
     pub fn notify(&self) {
-        self.0.send_replace(());
+        if self.watches.send(()).is_err() && !self.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                source = &*self.name,
+                "notify has no effect, because the source is not watched: call start_watch"
+            );
+        }
     }
 }
 
@@ -102,7 +115,9 @@ impl CustomSource {
             options.timeout = DEFAULT_TIMEOUT;
         }
         let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
-        let inner = Inner { options, requests, notifier: SourceNotifier::default(), uses: AtomicU64::new(0) };
+        let name = options.name.as_str().into();
+        let notifier = SourceNotifier { name, watches: watch::Sender::default(), has_warned: Arc::default() };
+        let inner = Inner { options, requests, notifier, uses: AtomicU64::new(0) };
         (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
     }
 
@@ -144,7 +159,15 @@ impl Source for CustomSource {
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
-        self.ask_outside_of_watches(None).boxed()
+        async {
+            let loaded = self.ask_outside_of_watches(None).await;
+            if loaded.as_ref().is_err_and(|error| error.kind() != ErrorKind::NotFound) {
+                // A manager relies on the watch to report the failure and to try again.
+                self.0.notifier.watches.send_replace(());
+            }
+            loaded
+        }
+        .boxed()
     }
 
     fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
@@ -159,23 +182,34 @@ impl Source for CustomSource {
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
         let trigger = self.0.options.trigger.as_ref().map(|source| source.watch()).transpose()?;
-        if trigger.is_none() && self.0.options.poll_interval.is_zero() {
-            let error = Error::new(ErrorKind::Unsupported, "config.watch").with_key(self.name());
-            return Err(error.with_detail("this source cannot be watched, because it has no poll interval"));
-        }
-        let notified = self.0.notifier.0.subscribe();
-        let poller = Poller { source: self.clone(), trigger, notified, reported: None, values: Document::default() };
+        let pending_load = PendingLoad::default();
+        let poller = Poller {
+            source: self.clone(),
+            trigger,
+            notified: self.0.notifier.watches.subscribe(),
+            reported: None,
+            values: Document::default(),
+            pending_load: pending_load.clone(),
+            retry: Backoff::new(MIN_RETRY_INTERVAL, MAX_RETRY_INTERVAL),
+        };
         let changes = stream::unfold(poller, |mut poller| async { Some((poller.next().await, poller)) });
-        Ok(Box::new(CustomWatch(changes.boxed())))
+        Ok(Box::new(CustomWatch { changes: changes.boxed(), pending_load }))
     }
 }
 
 /// A stream, so that a load in flight is not lost when a call of `next` is cancelled.
-struct CustomWatch(BoxStream<'static, Result<ConfigChange>>);
+struct CustomWatch {
+    changes: BoxStream<'static, Result<ConfigChange>>,
+    pending_load: PendingLoad,
+}
 
 impl SourceWatch for CustomWatch {
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>> {
-        async { self.0.next().await.unwrap_or_else(|| Err(Error::closed("config.watch"))) }.boxed()
+        async { self.changes.next().await.unwrap_or_else(|| Err(Error::closed("config.watch"))) }.boxed()
+    }
+
+    fn pending_load(&self) -> Option<PendingLoad> {
+        Some(self.pending_load.clone())
     }
 }
 
@@ -191,6 +225,8 @@ struct Poller {
     reported: Option<(Outcome, u64)>,
     /// The last document that was reported.
     values: Document,
+    pending_load: PendingLoad,
+    retry: Backoff,
 }
 
 impl Poller {
@@ -200,10 +236,15 @@ impl Poller {
                 self.wait_until_due().await;
             }
             let uses = self.source.0.uses.load(Ordering::Relaxed);
+            self.pending_load.start();
             let loaded = match self.source.ask(None).await {
                 Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
                 loaded => loaded.map(Some),
             };
+            if loaded.is_ok() {
+                self.pending_load.succeed();
+                self.retry.reset();
+            }
             let outcome = Some((loaded.clone().map_err(|error| error.to_string()), uses));
             if outcome == self.reported {
                 continue;
@@ -218,7 +259,10 @@ impl Poller {
 
     async fn wait_until_due(&mut self) {
         let interval = self.source.0.options.poll_interval;
-        let next_poll = if interval.is_zero() { Deadline::NEVER } else { Deadline::after(interval) };
+        let mut next_poll = if interval.is_zero() { Deadline::NEVER } else { Deadline::after(interval) };
+        if matches!(self.reported, Some((Err(_), _))) {
+            next_poll = next_poll.min(Deadline::after(self.retry.next_pause()));
+        }
         let triggered = async {
             // After an error too: the program may be able to read what the trigger cannot.
             match &mut self.trigger {

@@ -1,18 +1,30 @@
 //! What a program wants to change in its configuration, applied to whatever is stored by then.
 
-use std::collections::BTreeSet;
+mod lists;
+
 use std::sync::Arc;
 
+use self::lists::{Ambiguous, ListChange, hide_unknown_fields};
 use super::change::{Change, difference, set};
-use super::flatten::flat;
 use super::letter_case::fold;
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
+const OP: &str = "config.write";
+
+/// Why the change of a list is refused.
+const COPIES_VALUES: &str = "has values from an override, a flag, the environment, an overlay or a secret default, \
+    which are never stored: change it where it is set, or write a list without these values";
+const DROPS_HIDDEN_ITEMS: &str = "is set by an override, a flag, the environment or an overlay, and writing it would \
+    delete the stored items that this hides: change it where it is set, or load and save the source itself";
+const AMBIGUOUS: &str = "has stored items with fields that the program does not know, and it is not clear which changed \
+    item they belong to: change one item at a time, remove and add items in separate writes, or load and save the \
+    source itself";
+
 /// The values that a program changes. Values that it does not change stay as others have stored them.
 #[derive(Clone, Debug)]
 pub struct Edit {
-    pub(super) wishes: Vec<Wish>,
+    pub(super) leaves: Vec<LeafEdit>,
     /// The stored document from which the program's configuration came. None if it has read none: then its values
     /// replace all others.
     pub(super) known: Option<Arc<Map>>,
@@ -20,13 +32,15 @@ pub struct Edit {
     pub(super) whole: Map,
     /// The merged layers above the stored document.
     pub(super) upper: Map,
+    /// The values that the program has from these layers or from secret defaults.
+    pub(super) foreign: Map,
     /// Whether it is a conflict if somebody else has stored the same new value.
     pub(super) is_strict: bool,
 }
 
 /// A leaf that the program changes, in its own spelling.
 #[derive(Clone, Debug)]
-pub(super) struct Wish {
+pub(super) struct LeafEdit {
     change: Change,
     /// Whether the program had no such entry before. Then a similar stored one is another entry.
     is_new: bool,
@@ -34,10 +48,17 @@ pub(super) struct Wish {
     items_before: Vec<Value>,
 }
 
-impl Wish {
+impl LeafEdit {
     /// The path, if the value is removed.
     pub(super) fn removed(&self) -> Option<&[String]> {
         self.change.value.is_none().then_some(&self.change.path)
+    }
+
+    /// For a program whose defaults count as its type: fields of list items that the defaults lack are unknown to it.
+    pub(super) fn hide_unknown_fields(&mut self, defaults: &Map) {
+        if let (Some(Value::List(items)), Some(defaults)) = (&self.change.value, list_at(defaults, &self.change.path)) {
+            hide_unknown_fields(&mut self.items_before, defaults, items);
+        }
     }
 }
 
@@ -45,51 +66,47 @@ impl Edit {
     /// The changes of the document that is stored now, in its spelling.
     ///
     /// # Errors
-    /// Conflict if one of the values was changed since the program received it. InvalidArgument for a list with
-    /// items of a higher layer.
+    /// Conflict if one of the values was changed since the program received it. InvalidArgument for a change
+    /// of a list that would lose stored values, or store values of another layer.
     pub fn changes(&self, stored: Option<&Map>) -> Result<Vec<Change>> {
-        self.check_items(&Map::new())?;
+        self.leaves.iter().try_for_each(|leaf| self.check_foreign_list(leaf))?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole)) };
         let mut wanted = stored.clone();
-        for Wish { change: Change { path, value }, is_new, items_before } in &self.wishes {
+        for leaf in &self.leaves {
+            let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
             let (place, now) = locate(stored, path, *is_new);
             if let Some(known) = &self.known {
                 let is_same = !self.is_strict && now == value.as_ref();
                 if locate(known, path, *is_new).1 != now && !is_same {
                     let why = format!("{:?} was changed by somebody else", path.join("."));
-                    return Err(Error::new(ErrorKind::Conflict, "config.write").with_detail(why));
+                    return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
-            let merged = match (value, now) {
-                (Some(Value::List(items)), Some(Value::List(now))) if value_at(&self.upper, path).is_none() => {
-                    Some(with_unknown_fields(items, items_before, now).into())
-                }
-                _ => None,
-            };
-            set(&mut wanted, &place, merged.as_ref().or(value.as_ref()));
+            let was_read = self.known.is_some() && find(&self.foreign, path).is_none();
+            let value = if was_read { with_unknown_fields(leaf, now) } else { Ok(value.clone()) };
+            let value = value.map_err(|Ambiguous| refused_list(path, AMBIGUOUS))?;
+            set(&mut wanted, &place, value.as_ref());
         }
         Ok(difference(stored, &wanted))
     }
 
-    /// Refuses a changed list that would store items which the program has from a higher layer, or from `unsaved`, the
-    /// defaults that must not be saved.
-    pub(super) fn check_items(&self, unsaved: &Map) -> Result<()> {
-        let copies = |Wish { change: Change { path, value }, items_before, .. }: &&Wish| {
-            let stored = self.known.as_deref().and_then(|known| find(known, path)).map(|(_, value)| value);
-            let is_foreign =
-                value_at(&self.upper, path).is_some() || (stored.is_none() && value_at(unsaved, path).is_some());
-            let (items, stored) = (value.as_ref().and_then(Value::as_list), stored.and_then(Value::as_list));
-            let (items, stored) = (items.unwrap_or_default(), stored.unwrap_or_default());
-            // A changed item may still have a secret of the item that it was.
-            let all_strings = |items: &[Value]| items.iter().flat_map(strings).collect::<BTreeSet<_>>();
-            let has_foreign_string =
-                || !(&all_strings(items) & &all_strings(items_before)).is_subset(&all_strings(stored));
-            let is_copied = |item| items_before.contains(item) && !stored.contains(item);
-            is_foreign && (items.iter().any(is_copied) || has_foreign_string())
-        };
-        let Some(path) = self.wishes.iter().find(copies).map(|wish| wish.change.path.join(".")) else { return Ok(()) };
-        let why = "has items from an override, the environment, an overlay or a secret default, which are never stored";
-        Err(Error::invalid("config.write", "document", format_args!("the list {path:?} {why}")))
+    /// Refuses the change of a list that the program has from another layer, if it would store values of that layer or lose
+    /// the stored items that the layer hides.
+    fn check_foreign_list(&self, leaf: &LeafEdit) -> Result<()> {
+        let Change { path, value } = &leaf.change;
+        if find(&self.foreign, path).is_none() {
+            return Ok(());
+        }
+        let items = value.as_ref().and_then(Value::as_list).unwrap_or_default();
+        let stored = self.known.as_deref().and_then(|known| list_at(known, path)).unwrap_or_default();
+        let change = ListChange { items, before: &leaf.items_before, stored };
+        if change.copies_values() {
+            return Err(refused_list(path, COPIES_VALUES));
+        }
+        if change.drops_hidden_items() {
+            return Err(refused_list(path, DROPS_HIDDEN_ITEMS));
+        }
+        Ok(())
     }
 
     /// Returns a value that the program has removed, and has again in `result`, the merged configuration in its type:
@@ -99,80 +116,77 @@ impl Edit {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
             is_there && value_at(&self.upper, path).is_none()
         };
-        let removed = self.wishes.iter().map(|wish| &wish.change);
+        let removed = self.leaves.iter().map(|leaf| &leaf.change);
         let mut removed = removed.filter(|change| change.value.as_ref().is_none_or(Value::is_null));
         removed.find(|change| comes_back(&change.path, change.value.as_ref())).map(|change| change.path.join("."))
     }
 }
 
-/// The strings in an item that is a map, with their paths.
-fn strings(item: &Value) -> Vec<(String, String)> {
-    let leaves = item.as_map().map(flat).into_iter().flatten();
-    leaves.filter_map(|(path, value)| Some((path, value.as_str()?.to_owned()))).collect()
+fn refused_list(path: &[String], why: &str) -> Error {
+    Error::invalid(OP, "document", format_args!("the list {:?} {why}", path.join(".")))
 }
 
-/// The items of a changed list, with the stored values that the program has no field for. It has read `stored` as `before`.
-/// An item keeps them if it is unchanged, if its strings identify it, or if it is the only one that was changed in its place.
-fn with_unknown_fields(items: &[Value], before: &[Value], stored: &[Value]) -> Vec<Value> {
-    let paths = |map: &Map| flat(map).into_keys().map(|path| fold(&path)).collect::<BTreeSet<_>>();
-    let has_unknown = |pair: (&Value, &Value)| matches!(pair, (Value::Map(stored), Value::Map(read)) if !paths(stored).is_subset(&paths(read)));
-    if before.len() != stored.len() || !stored.iter().zip(before).any(has_unknown) {
-        return items.to_vec();
+/// The value to store for a leaf that the program has read from `stored`. The items of a list keep the stored fields that
+/// the program does not know.
+fn with_unknown_fields(leaf: &LeafEdit, stored: Option<&Value>) -> Result<Option<Value>, Ambiguous> {
+    match (&leaf.change.value, stored) {
+        (Some(Value::List(items)), Some(Value::List(stored))) if items != stored => {
+            merged_list(ListChange { items, before: &leaf.items_before, stored }).map(Some)
+        }
+        (value, _) => Ok(value.clone()),
     }
-    let mut unused: BTreeSet<usize> = (0..before.len()).collect();
-    let mut take = |at: usize, item: &Value| {
-        let found = unused.get(&at).into_iter().chain(&unused).copied().find(|at| before[*at] == *item)?;
-        unused.take(&found)
+}
+
+fn merged_list(change: ListChange<'_>) -> Result<Value, Ambiguous> {
+    let Some(origins) = change.origins()? else { return Ok(change.items.to_vec().into()) };
+    let merged = |(item, origin): (&Value, Option<usize>)| match origin {
+        Some(at) => merged_item(item, &change.before[at], &change.stored[at]),
+        None => Ok(item.clone()),
     };
-    let origins: Vec<_> = items.iter().enumerate().map(|(at, item)| take(at, item)).collect();
-    let is_alone = items.len() == before.len() && unused.len() == 1;
-    let candidates: Vec<_> = unused.iter().map(|at| (*at, strings(&before[*at]))).collect();
-    let changed_from = |at: usize, item: &Value| {
-        let own = strings(item);
-        let mut same = candidates.iter().filter(|(_, strings)| *strings == own).map(|(at, _)| *at);
-        let (first, second) = (same.next(), same.clone().next());
-        let is_in_place = items.len() == before.len() && (first == Some(at) || same.any(|other| other == at));
-        match is_in_place || (is_alone && unused.contains(&at)) {
-            true => Some(at),
-            false => first.filter(|_| second.is_none() && !own.is_empty()),
+    change.items.iter().zip(origins).map(merged).collect::<Result<_, _>>().map(Value::List)
+}
+
+/// Applies the difference between `before` and `item` to `stored`.
+fn merged_item(item: &Value, before: &Value, stored: &Value) -> Result<Value, Ambiguous> {
+    match (item, before, stored) {
+        _ if item == before => Ok(stored.clone()),
+        (Value::List(items), Value::List(before), Value::List(stored)) => {
+            merged_list(ListChange { items, before, stored })
         }
-    };
-    let merged = |(at, (item, origin)): (usize, (&Value, Option<usize>))| {
-        if let Some(origin) = origin {
-            return stored[origin].clone();
-        }
-        match (item, changed_from(at, item).map(|from| (&before[from], &stored[from]))) {
-            (Value::Map(new), Some((Value::Map(old), Value::Map(stored)))) => {
-                let mut merged = stored.clone();
-                for Wish { change: Change { path, value }, is_new, .. } in wishes(old, new) {
-                    set(&mut merged, &locate(stored, &path, is_new).0, value.as_ref());
-                }
-                merged.into()
+        (Value::Map(item), Value::Map(before), Value::Map(stored)) => {
+            let mut merged = stored.clone();
+            for leaf in leaf_edits(before, item) {
+                let (place, now) = locate(stored, &leaf.change.path, leaf.is_new);
+                set(&mut merged, &place, with_unknown_fields(&leaf, now)?.as_ref());
             }
-            _ => item.clone(),
+            Ok(merged.into())
         }
-    };
-    items.iter().zip(origins).enumerate().map(merged).collect()
+        _ => Ok(item.clone()),
+    }
 }
 
 /// The leaves that differ between two documents. A removed map is one change.
-pub(super) fn wishes(before: &Map, wanted: &Map) -> Vec<Wish> {
+pub(super) fn leaf_edits(before: &Map, wanted: &Map) -> Vec<LeafEdit> {
     let mut found = Vec::new();
-    add_wishes(&mut Vec::new(), Some(before), wanted, &mut found);
+    add_leaf_edits(&mut Vec::new(), Some(before), wanted, &mut found);
     found
 }
 
 /// All leaves of `whole`, and those that `wanted` lacks, for a program that does not know what is stored.
-pub(super) fn blind_wishes(before: &Map, wanted: &Map, whole: &Map) -> Vec<Wish> {
-    let removed = wishes(before, wanted).into_iter().filter(|wish| wish.change.value.is_none());
-    let all = wishes(&Map::new(), whole);
-    removed.chain(all).map(|wish| Wish { is_new: false, ..wish }).collect()
+pub(super) fn blind_leaf_edits(before: &Map, wanted: &Map, whole: &Map) -> Vec<LeafEdit> {
+    let removed = leaf_edits(before, wanted).into_iter().filter(|leaf| leaf.change.value.is_none());
+    let all = leaf_edits(&Map::new(), whole);
+    let existing = |leaf: LeafEdit| {
+        let items_before = list_at(before, &leaf.change.path).unwrap_or_default().to_vec();
+        LeafEdit { is_new: false, items_before, ..leaf }
+    };
+    removed.chain(all).map(existing).collect()
 }
 
-fn add_wishes(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found: &mut Vec<Wish>) {
+fn add_leaf_edits(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found: &mut Vec<LeafEdit>) {
     for key in before.into_iter().flat_map(Map::keys).filter(|key| !wanted.contains_key(*key)) {
         let path = [&above[..], std::slice::from_ref(key)].concat();
-        found.push(Wish { change: Change { path, value: None }, is_new: false, items_before: Vec::new() });
+        found.push(LeafEdit { change: Change { path, value: None }, is_new: false, items_before: Vec::new() });
     }
     for (key, value) in wanted {
         let before = before.and_then(|before| before.get(key));
@@ -180,12 +194,12 @@ fn add_wishes(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found
         match value {
             value if before == Some(value) => {}
             Value::Map(wanted) if !wanted.is_empty() || before.is_some_and(|before| before.as_map().is_some()) => {
-                add_wishes(above, before.and_then(Value::as_map), wanted, found);
+                add_leaf_edits(above, before.and_then(Value::as_map), wanted, found);
             }
             value => {
                 let change = Change { path: above.clone(), value: Some(value.clone()) };
                 let items_before = before.and_then(Value::as_list).unwrap_or_default().to_vec();
-                found.push(Wish { change, is_new: before.is_none(), items_before });
+                found.push(LeafEdit { change, is_new: before.is_none(), items_before });
             }
         }
         above.pop();
@@ -216,6 +230,10 @@ fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'a Value)> {
     let value = find_similar(map, &fold(&path.join(".")), &mut place)?;
     place.reverse();
     Some((place, value))
+}
+
+fn list_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a [Value]> {
+    find(map, path)?.1.as_list()
 }
 
 fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
@@ -256,7 +274,7 @@ pub(super) fn own(wanted: &Map, before: &Map, upper: &Map) -> Map {
 /// The leaves of a document that differ from the defaults.
 pub(super) fn without(document: &Map, defaults: &Map) -> Map {
     let mut found = Map::new();
-    for Wish { change: Change { path, value }, .. } in wishes(defaults, document) {
+    for LeafEdit { change: Change { path, value }, .. } in leaf_edits(defaults, document) {
         set(&mut found, &path, value.as_ref());
     }
     found

@@ -251,7 +251,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - Conflict when somebody else has changed the same value since it was read. Nothing was written; see
     ///   [`update`](Self::update).
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
-    ///   default would apply again.
+    ///   default would apply again. Also when a changed list would store values of another layer, or lose stored items or
+    ///   fields that `T` has not read.
     /// - The errors of the base.
     ///
     /// The configuration in force stays; [`Error::maybe_applied`] says whether the new one may be stored.

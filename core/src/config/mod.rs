@@ -65,6 +65,7 @@ pub mod engine {
     pub use super::etcd::{Editor, Nested, Recorded, Replaced};
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{Candidate, Change, Changes, Engine, Flag, Given, SavedDefaults, Setup, Watch};
+    pub use super::source::PendingLoad;
     pub use super::written::{Variant, Written, WrittenMap};
     pub use crate::watch::Staleness;
 }

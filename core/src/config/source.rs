@@ -1,6 +1,7 @@
 //! What all configuration sources have in common.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
@@ -8,6 +9,8 @@ use super::document::Document;
 use super::edit::Edit;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
+use crate::mutex::locked;
+use crate::time::BootTime;
 use crate::watch::Staleness;
 
 /// Stores one configuration document, for example in a file or in etcd.
@@ -128,6 +131,31 @@ pub trait SourceWatch: Send {
     #[doc(hidden)]
     fn staleness(&self) -> Option<Staleness> {
         None
+    }
+
+    /// For a watch that loads the document again and again: how long it has been waiting for one.
+    #[doc(hidden)]
+    fn pending_load(&self) -> Option<PendingLoad> {
+        None
+    }
+}
+
+/// Since when a watch has been trying to load its document. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct PendingLoad(Arc<Mutex<Option<BootTime>>>);
+
+impl PendingLoad {
+    /// A load starts. After a failed one, the time keeps running.
+    pub(super) fn start(&self) {
+        locked(&self.0).get_or_insert_with(BootTime::now);
+    }
+
+    pub(super) fn succeed(&self) {
+        *locked(&self.0) = None;
+    }
+
+    pub(super) fn elapsed(&self) -> Option<Duration> {
+        locked(&self.0).map(BootTime::elapsed)
     }
 }
 

@@ -3,10 +3,12 @@
 //! `pin: 01234` is a number by the rules of YAML, but a program that expects a text means the digits. So the text of a
 //! scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that enum.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
 use super::change::Change;
+use super::json;
 use super::letter_case::fold;
 use super::value::{Map, Value};
 
@@ -100,14 +102,11 @@ impl Written {
             }
             (Self::Map(map), Self::Map(before)) => map.keep_texts_of(before),
             (Self::List(items), Self::List(before)) => {
-                // Maps may have moved. In a long list, searching for each would take too long.
+                // Maps may have moved, and changed too. In a long list, searching for each would take too long.
                 if before.len() <= MAX_SEARCHED_ITEMS {
                     let old: Vec<Value> = before.iter().map(Self::value).collect();
                     for (at, item) in items.iter_mut().enumerate().filter(|(_, item)| matches!(item, Self::Map(_))) {
-                        let value = item.value();
-                        let moved_from =
-                            old.iter().position(|old| *old == value).filter(|_| old.get(at) != Some(&value));
-                        moved_from.inspect(|from| item.keep_texts_of(&before[*from]));
+                        most_similar(&item.value(), at, &old).inspect(|from| item.keep_texts_of(&before[*from]));
                     }
                 }
                 // If items were inserted or removed, those after the first difference are matched from the end.
@@ -146,6 +145,22 @@ impl Written {
             Self::List(_) => "a list",
             Self::Map(map) if !map.is_cleared => "a map",
             Self::Scalar { .. } | Self::Map(_) => "null",
+        }
+    }
+
+    /// The paths of the numbers and booleans that JSON writes in another way than they were written, such as `01234`, `1.10`
+    /// and `NO`. A program that expects a string there would read another one from the JSON. `path` is that of this value.
+    pub fn changed_by_json(&self, path: &str) -> Vec<String> {
+        let below = |key: &str, value: &Self| {
+            value.changed_by_json(&if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") })
+        };
+        match self {
+            Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
+                vec![path.to_owned()]
+            }
+            Self::List(items) => items.iter().enumerate().flat_map(|(at, item)| below(&at.to_string(), item)).collect(),
+            Self::Map(map) => map.entries.iter().flat_map(|(key, value)| below(key, value)).collect(),
+            Self::Scalar { .. } | Self::Variable { .. } => Vec::new(),
         }
     }
 
@@ -289,6 +304,17 @@ impl WrittenMap {
             }
         }
     }
+}
+
+/// The index of the map in `old` that has the most entries in common with `item`. Of several, the nearest to `at`.
+fn most_similar(item: &Value, at: usize, old: &[Value]) -> Option<usize> {
+    if old.get(at) == Some(item) {
+        return Some(at);
+    }
+    let item = item.as_map()?;
+    let maps = old.iter().enumerate().filter_map(|(from, old)| Some((from, old.as_map()?)));
+    let common = |old: &Map| item.iter().filter(|(key, value)| old.get(*key) == Some(value)).count();
+    maps.max_by_key(|(from, old)| (common(old), Reverse(from.abs_diff(at)))).map(|(from, _)| from)
 }
 
 /// What the items of a list of defaults have in common, as a default for any item. None if they differ in kind.

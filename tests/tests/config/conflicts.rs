@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 
-use crate::story::{PREFIX, alone, fails, leaves, stored};
+use crate::fixtures::{PREFIX, alone, fails, leaves, stored};
 
 /// A source that has not seen anything yet.
 fn another(client: &Client) -> EtcdSource {

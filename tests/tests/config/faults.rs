@@ -6,7 +6,7 @@ use gocore_etcd_core::{ErrorKind, EtcdSource};
 use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::story::{PREFIX, alone, json, leaves, stored};
+use crate::fixtures::{PREFIX, alone, json, leaves, stored};
 use crate::watching::next;
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{SOON, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
-use crate::story::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
 use crate::watching::next;
 
 const HISTORY: &str = "/go-core/.gocore-history/app/";

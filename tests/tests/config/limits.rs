@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
-use crate::story::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
 
 /// A document of `count` leaves, with paths and values of these lengths.
 fn heavy(count: usize, path: usize, value: usize) -> Document {

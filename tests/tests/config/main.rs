@@ -1,11 +1,11 @@
 //! Configurations in a real etcd: a saved document is read as a whole, and a failed save changes nothing.
 
+mod concurrency;
 mod conflicts;
 mod faults;
+mod fixtures;
 mod history;
 mod limits;
 mod routes;
 mod saving;
-mod story;
-mod together;
 mod watching;

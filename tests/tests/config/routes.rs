@@ -10,7 +10,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use serde::{Deserialize, Serialize};
 
-use crate::story::{alone, stored};
+use crate::fixtures::{alone, stored};
 
 /// A program that expects strings, except in `any`.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]

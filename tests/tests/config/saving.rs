@@ -4,7 +4,7 @@ use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 
-use crate::story::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
 
 #[tokio::test]
 async fn a_document_lies_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {

@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{SOON, client, client_of, poll_repeatedly};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::story::{PREFIX, alone, json, leaves};
+use crate::fixtures::{PREFIX, alone, json, leaves};
 
 /// How long the configuration must be absent before the watch reports it.
 const ABSENCE: Duration = Duration::from_secs(1);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use gocore_etcd_core::config::Document;
 use gocore_etcd_core::config::engine::{Candidate, Engine, Setup};
 
-use crate::story::Directory;
+use crate::fixtures::Directory;
 
 async fn accept(candidate: Candidate<Arc<str>>) {
     let document = candidate.document().clone();

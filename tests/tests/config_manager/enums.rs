@@ -6,7 +6,7 @@ use gocore_etcd_core::config::Manager;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::story::Directory;
+use crate::fixtures::Directory;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "lowercase")]

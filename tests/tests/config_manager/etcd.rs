@@ -10,7 +10,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::story::{SOON, Settings, Told, manager, settings};
+use crate::fixtures::{SOON, Settings, Told, manager, settings};
 
 const PREFIX: &str = "/go-core/config/app/";
 

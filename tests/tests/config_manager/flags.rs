@@ -3,7 +3,7 @@
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::FlagOptions;
 
-use crate::story::{Directory, manager, settings};
+use crate::fixtures::{Directory, manager, settings};
 
 #[tokio::test]
 async fn given_flags_override_what_is_stored_and_are_never_written() {

@@ -1,13 +1,15 @@
 //! Configuration from files and from etcd, as programs, editors and operators change it.
 
-mod away;
-mod both;
 mod bridge;
+mod cache;
+mod custom;
 mod enums;
 mod etcd;
 mod files;
+mod fixtures;
 mod flags;
+mod lists;
 mod manager;
-mod place;
-mod story;
+mod overlays;
+mod process;
 mod untyped;

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Error, ErrorKind, Result};
 use gocore_etcd_tests::Log;
 use tokio::sync::Semaphore;
 
-use crate::story::{Directory, Settings, Told, manager, settings};
+use crate::fixtures::{Directory, Settings, Told, manager, settings};
 
 #[tokio::test]
 async fn before_anything_is_read_the_defaults_apply_and_the_first_read_saves_them() {
@@ -164,7 +164,7 @@ async fn what_is_refused_and_then_taken_back_leaves_no_error() {
     assert!(told.next().await.contains("must not be 0"));
     directory.write("server: {port: 1}");
     let well = async || manager.last_error().is_none().then_some(());
-    gocore_etcd_tests::eventually(crate::story::SOON, "no error any more", well).await;
+    gocore_etcd_tests::eventually(crate::fixtures::SOON, "no error any more", well).await;
     told.nothing_more();
 }
 
@@ -355,7 +355,7 @@ async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back
     assert_eq!(told.next().await, "1 -> 2");
     source.0.may_report.add_permits(1);
     let again = async || (source.0.watches.load(Ordering::Relaxed) == 2).then_some(());
-    gocore_etcd_tests::eventually(crate::story::SOON, "a new watch", again).await;
+    gocore_etcd_tests::eventually(crate::fixtures::SOON, "a new watch", again).await;
     told.nothing_more();
     assert_eq!(manager.get().server.port, 2);
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::story::{Directory, SOON};
+use crate::fixtures::{Directory, SOON};
 
 fn manager(directory: &Directory, strict: bool) -> Manager<Value> {
     Manager::new("app", json!({"port": 80, "tag": "", "labels": {}})).path(directory.path()).strict(strict)

@@ -13,10 +13,11 @@ fn map(text: &str) -> Map {
 
 fn edit(before: &Map, wanted: &Map, known: &Map) -> Edit {
     Edit {
-        wishes: wishes(before, wanted),
+        leaves: leaf_edits(before, wanted),
         known: Some(Arc::new(known.clone())),
         whole: wanted.clone(),
         upper: Map::new(),
+        foreign: Map::new(),
         is_strict: false,
     }
 }
@@ -105,6 +106,68 @@ fn what_the_defaults_would_bring_back_is_named() {
     assert_eq!(comes_back("{labels: {a: 1}, tls: {cert: x}}", "{port: 5}", "{port: 5}"), None);
 }
 
+/// The program has read the list `stored` as `before`. Returns what is stored when it wants `wanted`.
+fn list_after(stored: &str, before: &str, wanted: &str) -> Result<Map> {
+    let [stored, before, wanted] = [stored, before, wanted].map(|list| map(&format!("l: {list}")));
+    edited(&edit(&before, &wanted, &stored), &stored)
+}
+
+#[test]
+fn items_keep_their_unknown_fields_if_it_is_clear_which_is_which() {
+    let (stored, before) = ("[{id: a, h: p, z: 1}, {id: b, h: q, z: 2}]", "[{id: a, h: p}, {id: b, h: q}]");
+    for (wanted, expected) in [
+        ("[{id: a, h: r}, {id: b, h: r}]", "[{id: a, h: r, z: 1}, {id: b, h: r, z: 2}]"),
+        ("[{id: c}, {id: b, h: r}, {id: a, h: p}]", "[{id: c}, {id: b, h: r, z: 2}, {id: a, h: p, z: 1}]"),
+        ("[{id: a, h: p}, {id: c, h: r}]", "[{id: a, h: p, z: 1}, {id: c, h: r, z: 2}]"),
+        ("[{id: b, h: r}]", "[{id: b, h: r, z: 2}]"),
+        ("[]", "[]"),
+    ] {
+        assert_eq!(list_after(stored, before, wanted).unwrap(), map(&format!("l: {expected}")));
+    }
+    let nested = list_after("[{ports: [{p: 1, z: 1}]}]", "[{ports: [{p: 1}]}]", "[{ports: [{p: 2}, {p: 1}]}]");
+    assert_eq!(nested.unwrap(), map("l: [{ports: [{p: 2}, {p: 1, z: 1}]}]"));
+    // Without unknown fields, nothing can be lost.
+    assert_eq!(list_after(before, before, "[{id: c}]").unwrap(), map("l: [{id: c}]"));
+}
+
+#[test]
+fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
+    let (stored, before) = ("[{id: a, z: 1}, {id: b, z: 2}]", "[{id: a}, {id: b}]");
+    for (stored, before, wanted) in [
+        (stored, before, "[{id: c}, {id: d}]"),
+        (stored, before, "[{id: c}, {id: b}, {id: d}]"),
+        (stored, before, "[{id: b}, {id: c}]"),
+        // The program's type sorts the items, filters them, or cannot distinguish them.
+        (stored, "[{id: b}, {id: a}]", "[{id: b}]"),
+        (stored, "[{id: a}]", "[{id: a}, {id: c}]"),
+        ("[{id: a, z: 1}, {id: a, z: 2}]", "[{id: a}, {id: a}]", "[{id: a}]"),
+    ] {
+        let error = list_after(stored, before, wanted).unwrap_err();
+        assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("the list \"l\""), "{error}");
+    }
+}
+
+#[test]
+fn a_list_from_another_layer_is_neither_stored_nor_written_over_the_hidden_one() {
+    let after = |stored: &str, before: &str, wanted: &str| {
+        let [stored, before, wanted] = [stored, before, wanted].map(|list| map(&format!("l: {list}")));
+        edited(&Edit { foreign: before.clone(), ..edit(&before, &wanted, &stored) }, &stored)
+    };
+    for (stored, before, wanted, why) in [
+        ("[d]", "[hush]", "[]", DROPS_HIDDEN_ITEMS),
+        ("[d]", "[hush]", "null", DROPS_HIDDEN_ITEMS),
+        ("[d]", "[hush]", "[x]", DROPS_HIDDEN_ITEMS),
+        ("[]", "[hush]", "[hush, x]", COPIES_VALUES),
+        ("[]", "[{id: a, tokens: [hush]}]", "[{id: b, tokens: [hush]}]", COPIES_VALUES),
+        ("[]", "[{id: a, pin: 1234}]", "[{id: b, pin: 1234}]", COPIES_VALUES),
+    ] {
+        let error = after(stored, before, wanted).unwrap_err().to_string();
+        assert!(error.contains(why) && !error.contains("hush"), "{wanted}: {error}");
+    }
+    assert_eq!(after("[d]", "[hush]", "[d, x]").unwrap(), map("l: [d, x]"));
+    assert_eq!(after("[d]", "[d, hush]", "[x]").unwrap(), map("l: [x]"));
+}
+
 /// Leaves with few different keys, so that documents overlap.
 fn any_leaves() -> impl Strategy<Value = Map> {
     let leaf = (0..3i64).prop_map(Value::from);
@@ -113,7 +176,31 @@ fn any_leaves() -> impl Strategy<Value = Map> {
         .prop_map(|(sections, leaves)| sections.into_iter().chain(leaves).collect())
 }
 
+/// Items with few different values, so that they are easily confused.
+fn any_items() -> impl Strategy<Value = Vec<Value>> {
+    let item =
+        ("[a-c]", "[p-q]", 0..2i64).prop_map(|(id, host, port)| map(&format!("{{id: {id}, h: {host}, p: {port}}}")));
+    prop::collection::vec(item.prop_map(Value::from), 0..4)
+}
+
 proptest! {
+    /// An item without an unknown field is stored only if no such field is lost.
+    #[test]
+    fn unknown_fields_are_lost_only_with_a_removed_item(before in any_items(), items in any_items()) {
+        let mut stored = before.clone();
+        for (at, item) in (0_i64..).zip(&mut stored) {
+            if let Value::Map(item) = item {
+                item.insert("z".into(), at.into());
+            }
+        }
+        if let Ok(Value::List(mut merged)) = merged_list(ListChange { items: &items, before: &before, stored: &stored }) {
+            let unknown = |item: &mut Value| if let Value::Map(item) = item { item.remove("z")?.as_i64() } else { None };
+            let kept: std::collections::BTreeSet<_> = merged.iter_mut().filter_map(unknown).collect();
+            prop_assert_eq!(kept.len(), items.len().min(before.len()));
+            prop_assert_eq!(merged, items);
+        }
+    }
+
     #[test]
     fn if_nobody_else_writes_the_program_gets_what_it_wants(known in any_leaves(), wanted in any_leaves()) {
         let edit = edit(&known, &wanted, &known);

@@ -1,5 +1,7 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
 
+use std::sync::Arc;
+
 use super::leaves::{Leaves, Stored, malformed, may_be_nested, path_of};
 use super::plan;
 use super::{EtcdSource, Recorded, read};
@@ -38,9 +40,13 @@ pub struct Editor<'a>(pub &'a EtcdSource);
 impl Editor<'_> {
     /// As [`EtcdSource::load`], but leaves out values that are not valid YAML, which the warnings then name. If nothing is
     /// stored, the document is empty. Also returns those values, as one comment line each.
-    pub async fn load_readable(&self) -> Result<(Document, String)> {
-        let stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
-        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored)))
+    ///
+    /// With `replacement`, it also leaves out what [`Editor::save_keeping_nested`] would keep, and returns one such key.
+    pub async fn load_readable(&self, replacement: Option<&Document>) -> Result<(Document, String, Option<String>)> {
+        let mut stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
+        let nested = replacement.map(|document| nested_leaves(&stored, document)).unwrap_or_default();
+        Arc::make_mut(&mut stored.leaves).retain(|key, _| !nested.contains_key(key));
+        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored), nested.keys().next().map(|key| printable(key))))
     }
 
     /// As [`EtcdSource::load_version`], but leaves out values as [`Editor::load_readable`] does.
@@ -60,13 +66,25 @@ impl Editor<'_> {
         self.0.roll_back(version, None).await
     }
 
-    /// Reads what is stored. Returns a key that saving `document` would delete, and that may belong to a nested
-    /// configuration.
-    pub async fn nested_key_replaced_by(&self, document: &Document) -> Result<Option<String>> {
-        let (stored, kept) = (read(&self.0.kv("config.load"), &self.0.prefix, 0).await?, document.flat());
-        let lost =
-            stored.leaves.iter().find(|(key, leaf)| may_be_nested(key, leaf) && !kept.contains_key(&path_of(key)));
-        Ok(lost.map(|(key, _)| printable(key)))
+    /// As [`EtcdSource::save`], but keeps the keys that may belong to a nested configuration. Also returns one of them.
+    pub async fn save_keeping_nested(&self, document: &Document) -> Result<(i64, Option<String>)> {
+        const OP: &str = "config.save";
+        let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
+        let has_nested = match read(&kv, &self.0.prefix, 0).await {
+            // A user who may only write can still save.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => false,
+            stored => !nested_leaves(&stored?, document).is_empty(),
+        };
+        if !has_nested {
+            return Ok((self.0.save(document).await?, None));
+        }
+        let change = |stored: &Stored| {
+            let (mut leaves, nested) = (plan::leaves(&flat, &stored.leaves), nested_leaves(stored, document));
+            let example = nested.keys().next().map(|key| printable(key));
+            leaves.extend(nested);
+            Ok((leaves, example))
+        };
+        self.0.modify(&kv, "save", change).await
     }
 
     /// What the last save has recorded.
@@ -162,6 +180,18 @@ impl Editor<'_> {
         leaves.extend(unreadable);
         Ok((leaves, result))
     }
+}
+
+/// The stored keys that `document` lacks and that may belong to a nested configuration. A key such as `labels.k8s.io/app`
+/// is not one of them if the document has `labels`.
+fn nested_leaves(stored: &Stored, document: &Document) -> Leaves {
+    let own = document.flat();
+    let is_own = |path: String| {
+        let section = path.split_once('.').map(|(section, _)| section).filter(|section| !section.contains('/'));
+        own.contains_key(&path) || section.is_some_and(|section| document.get(section).is_some())
+    };
+    let nested = stored.leaves.iter().filter(|(key, leaf)| may_be_nested(key, leaf) && !is_own(path_of(key)));
+    nested.map(|(key, leaf)| (key.clone(), leaf.clone())).collect()
 }
 
 fn malformed_lines(stored: &Stored) -> String {

@@ -186,9 +186,20 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         };
         let why = why.into();
         let blamed = self.shared.layers().blamed_by(&why.to_string());
-        let kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
+        let mut kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
         let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
-        let detail = format!("the configuration was refused{cause}{}", self.missing());
+        let missing = self.missing();
+        let mut detail = format!("the configuration was refused{cause}{missing}");
+        let unreachable = self.shared.layers().unreachable_source().filter(|_| kind == ErrorKind::Malformed);
+        if let Some((source, error)) = unreachable {
+            let name = self.shared.settings().sources[source].name();
+            let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
+            detail = format!("{detail}; {name} could not be loaded{reason}");
+            // That source may have the missing values, so trying again can help.
+            if !missing.is_empty() {
+                kind = ErrorKind::Unavailable;
+            }
+        }
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
         tracing::warn!(%error, "the configuration in force stays");
         let mut layers = self.shared.layers();

@@ -17,7 +17,7 @@ use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::document::Document;
-use crate::config::edit::{Edit, blind_wishes, own, wishes, without};
+use crate::config::edit::{Edit, blind_leaf_edits, leaf_edits, own, without};
 use crate::config::flatten::check;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
@@ -25,7 +25,8 @@ use crate::time::Backoff;
 /// How long to wait before an unreachable base is read again.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
-/// How long a watch may be without a connection before that is an error. A restarted server is back by then.
+/// How long a watch may be without a connection, or wait for a load, before that is an error. A restarted server is back
+/// by then.
 const MAX_RECONNECT_TIME: Duration = Duration::from_secs(3);
 
 const WATCHED_ALL_THE_SAME: &str =
@@ -171,7 +172,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     ///
     /// # Errors
     /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that cannot
-    /// be stored, or that omits values that the defaults have. Those of loading the base.
+    /// be stored, that omits values that the defaults have, or that changes a list in a way that would lose stored values or
+    /// store those of another layer. Those of loading the base.
     ///
     /// # Cancel safety
     /// Safe.
@@ -203,14 +205,17 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
         let known = given.base.as_ref().map(|base| Arc::new(base.values()));
         let mut changed = if known.is_some() {
-            wishes(&given.document, wanted)
+            leaf_edits(&given.document, wanted)
         } else {
-            blind_wishes(&given.document, wanted, &whole)
+            blind_leaf_edits(&given.document, wanted, &whole)
         };
         if settings.strict {
-            changed.retain(|wish| wish.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
+            changed.retain(|leaf| leaf.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
+            changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
         }
-        let candidate = Candidate::merge(&self.0, Some(Edit { wishes: changed, known, whole, upper, is_strict }))?;
+        let foreign = settings.foreign(&given.merged, given.base.as_deref());
+        let candidate =
+            Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
         // A higher layer may hide a wrong value from the candidate.
         let mut written = (*document.written()).clone();
         settings.conform(&mut written);
@@ -249,12 +254,19 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             let why = format!("no connection for {} s, so changes may be missing", time.as_secs());
             Some(Error::new(ErrorKind::Unavailable, "config.watch").with_key(source.name()).with_detail(why))
         };
+        let slow = || {
+            let is_slow = |time: &Duration| *time >= MAX_RECONNECT_TIME;
+            let (time, source) =
+                sources().find_map(|(state, source)| Some((state.overdue_for().filter(is_slow)?, source)))?;
+            let why = format!("its load has not returned for {} s, so changes may be missing", time.as_secs());
+            Some(Error::new(ErrorKind::Unavailable, "config.watch").with_key(source.name()).with_detail(why))
+        };
         let cached = || {
             let (_, source) = sources().find(|(state, _)| state.is_cached())?;
             let why = "etcd did not answer, so its last known configuration applies";
             Some(Error::new(ErrorKind::Unavailable, READ).with_key(source.name()).with_detail(why))
         };
-        layers.last_problem().or_else(lost).or_else(cached)
+        layers.last_problem().or_else(lost).or_else(slow).or_else(cached)
     }
 
     /// For how long there may have been a newer configuration than the one in force. Zero while all sources are watched

@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::fmt::Write;
 
 use super::environment::{in_words, parse};
+use crate::config::duration::parse_duration;
 use crate::config::json;
 use crate::config::letter_case::fold;
 use crate::config::value::{Map, Value};
@@ -126,11 +127,24 @@ fn placeholder(default: &Value) -> &'static str {
         Value::Bool(_) => "",
         Value::Int(_) | Value::Uint(_) => "INT",
         Value::Float(_) => "NUMBER",
+        Value::Text(default) if is_duration(default) => "DURATION",
         Value::Text(_) => "STRING",
         Value::List(_) => "LIST",
         Value::Map(_) => "MAP",
         Value::Null => "VALUE",
     }
+}
+
+/// Documents have no type for durations, so this goes by the form: that of Go, or that of ISO 8601, which pydantic writes.
+fn is_duration(default: &str) -> bool {
+    // `512m` is more likely an amount of memory.
+    let is_amount =
+        default.strip_suffix('m').is_some_and(|digits| digits.parse::<u64>().is_ok_and(|number| number >= 100));
+    let is_iso = default.strip_prefix('P').is_some_and(|rest| {
+        let is_part = |c: char| c.is_ascii_digit() || ".YWDTHMS".contains(c);
+        rest.contains(|c: char| c.is_ascii_digit()) && rest.ends_with(char::is_alphabetic) && rest.chars().all(is_part)
+    });
+    is_iso || (default != "0" && !is_amount && parse_duration(default).is_some())
 }
 
 fn may_contain_secret(value: &Value) -> bool {

@@ -8,11 +8,10 @@ use super::merge::{merge, merge_into, with_known_names};
 use super::problems::{Problem, Problems};
 use super::source_state::SourceState;
 use crate::config::document::Document;
-use crate::config::source::ConfigChange;
+use crate::config::source::{ConfigChange, SourceWatch};
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::BootTime;
-use crate::watch::Staleness;
 
 /// Tells which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -77,8 +76,8 @@ impl Layers {
     }
 
     /// Begins a watch, which lasts while `alive` does.
-    pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, staleness: Option<Staleness>) {
-        self.sources[source].set_watch(alive, staleness);
+    pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, watch: &dyn SourceWatch) {
+        self.sources[source].set_watch(alive, watch);
     }
 
     /// Applies the result of a load that started at `version`. Returns false if the source must be loaded again.
@@ -162,6 +161,13 @@ impl Layers {
     /// Records that another configuration is in force, for which the handlers run again.
     pub(super) fn forget_handler_failure(&mut self) {
         self.problems.remove(Problem::Handler);
+    }
+
+    /// A source that was never loaded because it cannot be reached, with its error if that is known.
+    pub(super) fn unreachable_source(&self) -> Option<(usize, Option<Error>)> {
+        let never_loaded = self.sources.iter().enumerate().filter(|(_, source)| source.version() == 0);
+        let mut errors = never_loaded.map(|(at, _)| (at, self.problems.get(Problem::Source(at))));
+        errors.find(|(_, error)| error.as_ref().is_none_or(Error::is_retryable))
     }
 
     pub(super) fn last_problem(&self) -> Option<Error> {

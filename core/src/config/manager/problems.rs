@@ -31,6 +31,10 @@ impl Problems {
         self.0.retain(|(other, ..)| *other != problem);
     }
 
+    pub(super) fn get(&self, problem: Problem) -> Option<Error> {
+        self.0.iter().find(|(other, ..)| *other == problem).map(|(_, error, _)| error.clone())
+    }
+
     pub(super) fn last(&self) -> Option<Error> {
         self.0.last().map(|(_, error, _)| error.clone())
     }

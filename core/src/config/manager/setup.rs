@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::kinds::{self, Mismatches};
-use super::merge::merge_into;
+use super::merge::{merge, merge_into, with_known_names};
 use crate::config::document::Document;
+use crate::config::edit::without;
 use crate::config::file::FileSource;
 use crate::config::flatten::check;
 use crate::config::source::{Source, name_or_default};
@@ -125,6 +126,17 @@ impl Settings {
             untagged: setup.untagged,
             environment: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })
+    }
+
+    /// The values of `merged` that come neither from `base` nor from a default that may be saved.
+    pub(super) fn foreign(&self, merged: &WrittenMap, base: Option<&WrittenMap>) -> Map {
+        let public = match &self.saved_defaults {
+            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => public.written(),
+            SavedDefaults::All | SavedDefaults::None => self.defaults.written(),
+        };
+        let mut own = with_known_names(&merge([&*public].into_iter().chain(base)), merged);
+        self.conform(&mut own);
+        without(&merged.values(), &own.values())
     }
 
     /// Gives values the kind of their default where they can have it, unless the caller has types of its own.

@@ -4,10 +4,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use crate::config::document::Document;
-use crate::config::source::ConfigChange;
+use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::config::written::WrittenMap;
 use crate::time::BootTime;
 use crate::watch::Staleness;
+
+/// How long the load of a watch may take before the known document counts as outdated.
+const MAX_NORMAL_LOAD_TIME: Duration = Duration::from_secs(1);
 
 /// The last known document of a source.
 #[derive(Default)]
@@ -22,6 +25,7 @@ pub(super) struct SourceState {
     watch: Weak<()>,
     /// That of the watch.
     staleness: Option<Staleness>,
+    pending_load: Option<PendingLoad>,
     /// When the document was last loaded or saved.
     current_at: Option<BootTime>,
     /// How old it was then. None unless it comes from a cache.
@@ -42,9 +46,15 @@ impl SourceState {
         self.version
     }
 
-    pub(super) fn set_watch(&mut self, watch: &Arc<()>, staleness: Option<Staleness>) {
-        self.watch = Arc::downgrade(watch);
-        self.staleness = staleness;
+    pub(super) fn set_watch(&mut self, alive: &Arc<()>, watch: &dyn SourceWatch) {
+        self.watch = Arc::downgrade(alive);
+        self.staleness = watch.staleness();
+        self.pending_load = watch.pending_load();
+    }
+
+    /// For how long the watch has been waiting for a load, if that is longer than normal.
+    pub(super) fn overdue_for(&self) -> Option<Duration> {
+        self.pending_load.as_ref().filter(|_| self.is_watched())?.elapsed().filter(|time| *time >= MAX_NORMAL_LOAD_TIME)
     }
 
     /// For how long the watch has not been current; None if it is, or if there is no watch.
@@ -58,7 +68,7 @@ impl SourceState {
         if self.is_cached() {
             return Some(since_read + self.age_then.unwrap_or_default());
         }
-        let of_watch = self.staleness.as_ref().map_or(Duration::ZERO, Staleness::age);
+        let of_watch = self.staleness.as_ref().map(Staleness::age).or_else(|| self.overdue_for()).unwrap_or_default();
         Some(if self.is_watched() { of_watch.min(since_read) } else { since_read })
     }
 

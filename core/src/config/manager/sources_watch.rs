@@ -51,7 +51,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         let alive = Arc::default();
         let mut layers = shared.layers();
         for (at, watch) in &sources {
-            layers.watched(*at, &alive, watch.staleness());
+            layers.watched(*at, &alive, watch.as_ref());
         }
         let (epoch, updates) = (layers.epoch(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
@@ -104,7 +104,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     // The source was loaded or saved meanwhile, and without revisions nobody knows which document is
                     // newer. A new watch begins with the newest one.
                     let watch = self.shared.settings().sources[source].watch()?;
-                    layers.watched(source, &self.alive, watch.staleness());
+                    layers.watched(source, &self.alive, watch.as_ref());
                     self.sources[which].1 = watch;
                     continue;
                 }

@@ -8,7 +8,7 @@ use super::environment;
 use super::setup::SavedDefaults;
 use super::shared_state::{READ, SharedState};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, without};
+use crate::config::edit::Edit;
 use crate::error::{Error, ErrorKind, Result};
 
 /// How long to wait before loading again if nothing is stored. A Go program saves to etcd by deleting all keys in one
@@ -163,9 +163,6 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
 
     /// Applies an edit to the newest stored document and saves the result. Returns the saved document.
     pub(super) async fn save(&self, edit: &Edit) -> Result<Document> {
-        if let SavedDefaults::Only(saved) | SavedDefaults::NoneOf(saved) = &self.settings().saved_defaults {
-            edit.check_items(&without(self.settings().defaults.nested(), saved.nested()))?;
-        }
         if let Some(saving) = self.settings().sources[0].edit(edit) {
             return saving.await;
         }

@@ -48,3 +48,13 @@ fn the_help_has_descriptions_and_defaults_but_no_secrets() {
     assert!(help.contains("--db.password STRING\n") && !help.contains("hunter2") && !help.contains("1234"), "{help}");
     assert!(flags(&FlagOptions::new().secret("pim")).expect_err("misspelled").to_string().contains("pim"));
 }
+
+#[test]
+fn a_duration_has_its_own_placeholder() {
+    for default in ["30s", "1h30m0s", "5m", "0s", "PT5S", "P1D"] {
+        assert_eq!(placeholder(&default.into()), "DURATION", "{default}");
+    }
+    for default in ["", "0", "512m", "P1", "PST", "localhost"] {
+        assert_eq!(placeholder(&default.into()), "STRING", "{default}");
+    }
+}

@@ -12,7 +12,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::story::leaves;
+use crate::fixtures::leaves;
 
 /// The value determines the number of leaves, so that an incomplete document or a mix of two is detected.
 fn saved(value: i64) -> Document {

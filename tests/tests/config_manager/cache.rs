@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, EtcdSource, 
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 
-use crate::story::{SOON, Settings, Told, manager, settings};
+use crate::fixtures::{SOON, Settings, Told, manager, settings};
 
 /// Much less than the time limit of a request, after which a program without a cache gets an error.
 const AT_ONCE: Duration = Duration::from_secs(4);

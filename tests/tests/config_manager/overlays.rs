@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::story::{Directory, Told, manager, settings};
+use crate::fixtures::{Directory, Told, manager, settings};
 
 #[tokio::test]
 async fn a_program_starts_while_etcd_is_away_and_takes_the_overlay_in_when_it_is_there() {

@@ -7,7 +7,7 @@ use std::process::Command;
 use gocore_etcd_core::config::Document;
 use gocore_etcd_tests::{Log, skip_unsupported};
 
-use crate::story::{Directory, manager, settings};
+use crate::fixtures::{Directory, manager, settings};
 
 /// The environment variable with the test's directory, set only in the prepared process.
 const PLACE: &str = "CONFIG_MANAGER_TEST_PLACE";
@@ -17,7 +17,7 @@ fn here_or_there(test: &str, place: &Directory, command: &mut Command) -> bool {
     if env::var_os(PLACE).is_some() {
         return true;
     }
-    let test = format!("place::{test}");
+    let test = format!("process::{test}");
     let command = command.args(["--exact", &test, "--nocapture"]).env(PLACE, place.path());
     let output = command.output().expect("a process");
     let text = String::from_utf8_lossy(&output.stdout);

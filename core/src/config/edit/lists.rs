@@ -1,0 +1,197 @@
+//! Changes of lists. A list is stored as one value, so a change replaces all of it, also the parts that the program has
+//! not read. These functions keep those parts, or refuse the change. No I/O.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::config::json;
+use crate::config::letter_case::fold;
+use crate::config::value::Value;
+use crate::config::written::typical_item;
+
+/// A changed list, and the two lists that it is compared with.
+#[derive(Clone, Copy)]
+pub(super) struct ListChange<'a> {
+    /// What the program wants to store.
+    pub(super) items: &'a [Value],
+    /// What the program had.
+    pub(super) before: &'a [Value],
+    /// What is stored.
+    pub(super) stored: &'a [Value],
+}
+
+/// It is not clear which changed item is which stored one, and a stored one has fields that the program does not know.
+pub(super) struct Ambiguous;
+
+impl ListChange<'_> {
+    /// For a list that the program has from another layer: whether a part of it would be stored.
+    pub(super) fn copies_values(self) -> bool {
+        let strings_and_numbers = |items: &[Value]| -> BTreeSet<String> {
+            let values = items.iter().flat_map(nodes).map(|(_, value)| value);
+            let values =
+                values.filter(|value| value.as_f64().is_some() || value.as_str().is_some_and(|s| !s.is_empty()));
+            values.map(json::write_value).collect()
+        };
+        let kept = &strings_and_numbers(self.items) & &strings_and_numbers(self.before);
+        !kept.is_subset(&strings_and_numbers(self.stored))
+    }
+
+    /// For a list that the program has from another layer: whether stored items that it has never seen would be lost.
+    pub(super) fn drops_hidden_items(self) -> bool {
+        let seen: BTreeSet<_> = self.items.iter().chain(self.before).map(json::write_value).collect();
+        self.stored.iter().any(|item| !seen.contains(&json::write_value(item)))
+    }
+
+    /// For a list that the program has read from the stored one: each item to store, with the index of the item that it
+    /// was. None if no stored item has fields that the program does not know, so that the items can be stored as they are.
+    pub(super) fn origins(self) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
+        let Self { items, before, stored } = self;
+        if !self.was_read_in_order() {
+            let has_unknown = !fields(stored).is_subset(&fields(before));
+            return if has_unknown && !items.is_empty() { Err(Ambiguous) } else { Ok(None) };
+        }
+        let has_unknown = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
+        if !(0..stored.len()).any(has_unknown) {
+            return Ok(None);
+        }
+        let Matching { origins, unmatched } = Matching::of(items, before);
+        // An item that is gone was removed, unless it may be one of the others.
+        let has_new_items = origins.contains(&None);
+        let has_twin = |gone: usize| {
+            origins.iter().flatten().any(|kept| before[*kept] == before[gone] && stored[*kept] != stored[gone])
+        };
+        if unmatched.iter().any(|gone| has_unknown(*gone) && (has_new_items || has_twin(*gone))) {
+            return Err(Ambiguous);
+        }
+        Ok(Some(origins))
+    }
+
+    /// False if the program's type has sorted or filtered the items, as a set does.
+    fn was_read_in_order(self) -> bool {
+        let all: BTreeSet<_> = self.stored.iter().flat_map(scalars).collect();
+        // A value may differ because it was converted. It is suspicious if another stored item has it.
+        let has_moved = |(stored, read): (&Value, &Value)| {
+            let stored = scalars(stored);
+            let differs = |path: &String, value: &String| stored.get(path).is_some_and(|stored| stored != value);
+            scalars(read).into_iter().any(|scalar| differs(&scalar.0, &scalar.1) && all.contains(&scalar))
+        };
+        self.before.len() == self.stored.len() && !self.stored.iter().zip(self.before).any(has_moved)
+    }
+}
+
+/// Which item of a changed list was which item before.
+struct Matching {
+    /// For each item, its index before the change.
+    origins: Vec<Option<usize>>,
+    /// The indexes before the change that no item has.
+    unmatched: BTreeSet<usize>,
+}
+
+impl Matching {
+    fn of(items: &[Value], before: &[Value]) -> Self {
+        let mut matching = Self { origins: vec![None; items.len()], unmatched: (0..before.len()).collect() };
+        matching.match_by(|at| before.get(at).filter(|old| **old == items[at]).map(|_| at));
+
+        let mut equal = BTreeMap::<_, VecDeque<_>>::new();
+        matching
+            .unmatched
+            .iter()
+            .for_each(|at| equal.entry(json::write_value(&before[*at])).or_default().push_back(*at));
+        matching.match_by(|at| equal.get_mut(&json::write_value(&items[at]))?.pop_front());
+
+        let (old, new) = (identifiers(before), identifiers(items));
+        let links: BTreeSet<_> = new.iter().filter_map(|(identifier, at)| Some((*at, *old.get(identifier)?))).collect();
+        let (origin_of, successor_of) =
+            (unique(links.iter().copied()), unique(links.iter().map(|(at, origin)| (*origin, *at))));
+        matching.match_by(|at| origin_of.get(&at).copied().filter(|origin| successor_of.contains_key(origin)));
+
+        if items.len() == before.len() {
+            let is_only_change = matching.unmatched.len() == 1;
+            matching.match_by(|at| (is_only_change || strings(&items[at]) == strings(&before[at])).then_some(at));
+        }
+        matching
+    }
+
+    fn match_by(&mut self, mut origin_of: impl FnMut(usize) -> Option<usize>) {
+        for (at, origin) in self.origins.iter_mut().enumerate().filter(|(_, origin)| origin.is_none()) {
+            *origin = origin_of(at).and_then(|found| self.unmatched.take(&found));
+        }
+    }
+}
+
+/// A path and a value as JSON.
+type Scalar = (String, String);
+
+/// The strings that only one item has, alone or all together, each with the index of that item.
+fn identifiers(items: &[Value]) -> BTreeMap<Vec<Scalar>, usize> {
+    unique(items.iter().enumerate().flat_map(|(at, item)| {
+        let strings = strings(item);
+        let single: Vec<_> = strings.iter().map(|string| vec![string.clone()]).collect();
+        single.into_iter().chain((strings.len() > 1).then_some(strings)).map(move |identifier| (identifier, at))
+    }))
+}
+
+/// The pairs whose key occurs once.
+fn unique<K: Ord>(pairs: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, usize> {
+    let mut all = BTreeMap::new();
+    for (key, value) in pairs {
+        all.entry(key).and_modify(|value| *value = None).or_insert(Some(value));
+    }
+    all.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+}
+
+/// An item and all values inside it, with their normalized paths. `[]` stands for any item of a list.
+fn nodes(item: &Value) -> Vec<(String, &Value)> {
+    let (mut found, mut next) = (vec![(String::new(), item)], 0);
+    while let Some((path, value)) = found.get(next).cloned() {
+        match value {
+            Value::Map(map) => found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", fold(key)), value))),
+            Value::List(items) => found.extend(items.iter().map(|item| (format!("{path}[]"), item))),
+            _ => {}
+        }
+        next += 1;
+    }
+    found
+}
+
+/// The paths of all fields that these items have, at any depth.
+fn fields(items: &[Value]) -> BTreeSet<String> {
+    let paths = items.iter().flat_map(nodes).map(|(path, _)| path);
+    paths.filter(|path| !path.is_empty() && !path.ends_with("[]")).collect()
+}
+
+/// The scalars of an item that are not inside a list.
+fn scalars(item: &Value) -> BTreeMap<String, String> {
+    let is_scalar =
+        |path: &str, value: &Value| !path.contains("[]") && !matches!(value, Value::Map(_) | Value::List(_));
+    let scalars = nodes(item).into_iter().filter(|(path, value)| is_scalar(path, value));
+    scalars.map(|(path, value)| (path, json::write_value(value))).collect()
+}
+
+/// Those of them that are strings, and not empty.
+fn strings(item: &Value) -> Vec<Scalar> {
+    scalars(item).into_iter().filter(|(_, json)| json.starts_with('"') && json != "\"\"").collect()
+}
+
+/// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program whose defaults
+/// count as its type does not know these.
+pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], items: &[Value]) {
+    fn hide(value: &mut Value, default: &Value, path: &str, known: &BTreeSet<String>) {
+        match (value, default) {
+            (Value::Map(map), Value::Map(defaults)) if !defaults.is_empty() => map.retain(|key, value| {
+                let path = format!("{path}.{}", fold(key));
+                if let Some((_, default)) = defaults.iter().find(|(name, _)| fold(name) == fold(key)) {
+                    hide(value, default, &path, known);
+                }
+                known.contains(&path)
+            }),
+            (Value::List(items), Value::List(defaults)) => hide_in_items(items, defaults, &format!("{path}[]"), known),
+            _ => {}
+        }
+    }
+    fn hide_in_items(items: &mut [Value], defaults: &[Value], path: &str, known: &BTreeSet<String>) {
+        if let Some(default) = typical_item(defaults) {
+            items.iter_mut().for_each(|item| hide(item, &default, path, known));
+        }
+    }
+    hide_in_items(before, defaults, "", &(&fields(defaults) | &fields(items)));
+}
