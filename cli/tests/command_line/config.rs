@@ -214,3 +214,41 @@ async fn what_a_slip_would_lose_is_refused_or_named() {
         "{import:?}"
     );
 }
+
+#[tokio::test]
+async fn import_deletes_a_nested_configuration_only_if_asked_to() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    fs::write(&file, "labels: {a: 1}\n").unwrap();
+    done(&run(&["set", "app/eu", "port", "1", "--allow-nested-name"]).await);
+    // The key `labels.k8s.io/app` without a comment, as the Go package writes it. It is a value of `app`.
+    done(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
+
+    let dry_run = run(&["import", "app", &file, "--dry-run"]).await;
+    assert!(dry_run.err.contains("eu/port") && !dry_run.out.contains("eu/") && dry_run.out.contains("web"), "{dry_run:?}");
+    let import = run(&["import", "app", &file]).await;
+    assert!(import.code == 0 && import.err.contains("--recursive"), "{import:?}");
+    assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\nlabels:\n  a: 1\n");
+    done(&run(&["diff", "app", &file]).await);
+
+    assert!(run(&["import", "app", &file, "--recursive", "--dry-run"]).await.out.contains("-eu/port: 1\n"));
+    done(&run(&["import", "app", &file, "--recursive"]).await);
+    assert_eq!(run(&["get", "app"]).await.out, "labels:\n  a: 1\n");
+}
+
+#[tokio::test]
+async fn json_output_names_the_values_whose_written_form_it_changes() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    done(&run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await);
+    let named = async |arguments: &[&str]| {
+        let get = run(&[&["get", "app"], arguments].concat()).await;
+        assert!(get.code == 0 && !get.err.contains("1234"), "{get:?}");
+        get.err.lines().map(|line| line.split(": ").nth(2).unwrap().to_owned()).collect::<Vec<_>>()
+    };
+    assert_eq!(named(&["--json"]).await, ["a.tags.1", "a.tags.2", "a.zip"]);
+    assert_eq!(named(&["a.zip", "--json"]).await, ["a.zip"]);
+    assert!(named(&["a.port", "--json"]).await.is_empty() && named(&[]).await.is_empty());
+}
