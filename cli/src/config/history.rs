@@ -20,7 +20,7 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    /// Runs a change with a source that records it, and says what the user should know about that.
+    /// Runs a change with a source that records it, and prints the notices about the history.
     pub(super) async fn run(
         self,
         source: EtcdSource,
@@ -32,7 +32,7 @@ impl Recording {
         change(&source).await?;
         let recorded = Editor(&source).recorded();
         match &recorded {
-            Recorded::Version { is_first: true, .. } => say_that_copies_remain(name),
+            Recorded::Version { is_first: true, .. } => print_that_copies_remain(name),
             Recorded::Denied(why) => say(&format!("warning: {why}")),
             Recorded::Version { .. } | Recorded::Nothing => {}
         }
@@ -40,11 +40,11 @@ impl Recording {
     }
 }
 
-fn say_that_copies_remain(name: &str) {
+fn print_that_copies_remain(name: &str) {
     say(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
 }
 
-/// Says that a deleted configuration still has copies, unless that was said already or is not so.
+/// Prints that a deleted configuration still has copies, unless that was printed already or it has none.
 pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Recorded) {
     let may_have_copies = match recorded {
         Recorded::Version { is_first, .. } => !is_first,
@@ -52,7 +52,7 @@ pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Re
         Recorded::Nothing | Recorded::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
     };
     if may_have_copies {
-        say_that_copies_remain(name);
+        print_that_copies_remain(name);
     }
 }
 

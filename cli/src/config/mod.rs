@@ -49,10 +49,10 @@ enum Command {
         name: String,
         /// The path of the value; servers.0.port is in the first item of a list
         path: String,
-        /// The value, as it stands in a YAML file
+        /// The value, as it is written in a YAML file
         #[arg(allow_hyphen_values = true)]
         value: String,
-        /// Store the value as text, also if it looks like a number, a boolean or a list
+        /// Store the value as a string, also if it looks like a number, a boolean or a list
         #[arg(long)]
         text: bool,
         #[command(flatten)]
@@ -297,12 +297,12 @@ async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) ->
     } else {
         Editor(source).save_keeping_nested(&document).await?
     };
-    say_that_nested_keys_stay(nested);
+    warn_of_kept_keys(nested);
     say(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }
 
-fn say_that_nested_keys_stay(example: Option<String>) {
+fn warn_of_kept_keys(example: Option<String>) {
     if let Some(key) = example {
         say(&format!(
             "warning: keys such as {key} may belong to a nested configuration and stay; `import --recursive` deletes them"
@@ -321,7 +321,7 @@ async fn diff(
     recursive: bool,
 ) -> Outcome<bool> {
     let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
-    say_that_nested_keys_stay(nested);
+    warn_of_kept_keys(nested);
     let stored = warned(stored);
     let (old_text, new_text) =
         (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));

@@ -9,8 +9,8 @@ pub(super) fn string(given: &str) -> Written {
     (&Value::from(given)).into()
 }
 
-/// Reads a value as it stands in a YAML file. It is a string if it is not YAML, or if YAML would drop a part of it, such as
-/// a comment, a tag or an anchor.
+/// Reads a value as it is written in a YAML file. It is a string if it is not YAML, or if YAML would drop a part of it,
+/// such as a comment, a tag or an anchor.
 pub(super) fn parse(given: &str) -> Written {
     let is_one_line = !given.is_empty() && !given.contains(['\n', '\r']) && given.trim() == given;
     let document = Document::from_yaml(&format!("value: {given}")).ok();

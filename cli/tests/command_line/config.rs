@@ -227,7 +227,10 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     done(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
 
     let dry_run = run(&["import", "app", &file, "--dry-run"]).await;
-    assert!(dry_run.err.contains("eu/port") && !dry_run.out.contains("eu/") && dry_run.out.contains("web"), "{dry_run:?}");
+    assert!(
+        dry_run.err.contains("eu/port") && !dry_run.out.contains("eu/") && dry_run.out.contains("web"),
+        "{dry_run:?}"
+    );
     let import = run(&["import", "app", &file]).await;
     assert!(import.code == 0 && import.err.contains("--recursive"), "{import:?}");
     assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\nlabels:\n  a: 1\n");

@@ -85,7 +85,7 @@ impl SourceRequest {
         self.document.as_ref()
     }
 
-    /// Whether its caller has given up, so that it must not begin any more.
+    /// Whether its caller has given up, so that it must not start any more.
     pub fn is_abandoned(&self) -> bool {
         self.reply.is_closed()
     }

@@ -50,9 +50,9 @@ impl serde::de::Error for Mismatch {
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
         let found = match found {
             Unexpected::Bool(_) => "a boolean",
-            Unexpected::Unsigned(_) | Unexpected::Signed(_) => "a whole number",
+            Unexpected::Unsigned(_) | Unexpected::Signed(_) => "an integer",
             Unexpected::Float(_) => "a floating-point number",
-            Unexpected::Char(_) | Unexpected::Str(_) => "text",
+            Unexpected::Char(_) | Unexpected::Str(_) => "a string",
             Unexpected::Unit | Unexpected::Option => "null",
             Unexpected::Seq => "a list",
             Unexpected::Map => "a map",
@@ -76,7 +76,7 @@ pub(crate) struct Node<'de> {
     kind: Kind<'de>,
     /// What was written for a boolean or number.
     text: Option<&'de str>,
-    /// What a text from the environment is where a list or a map belongs.
+    /// What a string from the environment is where a list or a map belongs.
     parsed: Option<&'de Written>,
 }
 
@@ -225,7 +225,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
         match self.kind {
             Kind::Int(value) => visitor.visit_string(value.to_string()),
             Kind::Uint(value) => visitor.visit_string(value.to_string()),
-            // In YAML this may have been `no` or `1.10`, and its text would be `false` or `1.1`.
+            // In YAML this may have been `no` or `1.10`, and as a string it would be `false` or `1.1`.
             Kind::Bool(_) | Kind::Float(_) => {
                 let Mismatch { path, what } = self.mismatch(&visitor);
                 Err(Mismatch { path, what: format!("{what}: write it in quotes") })

@@ -15,7 +15,7 @@ use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.document";
 
-/// A configuration document: a tree of values with text keys, and the revision at which it was read.
+/// A configuration document: a tree of values with string keys, and the revision at which it was read.
 ///
 /// A document that was read from YAML or from a source also knows how its values were written, and is saved like that:
 /// `1.10` stays `1.10`. Documents are equal if their values and revisions are.
@@ -23,7 +23,7 @@ const OP: &str = "config.document";
 pub struct Document {
     root: Map,
     revision: i64,
-    /// How the values were written, for documents from a source; None if `root` tells everything.
+    /// How the values were written, for documents from a source; None if `root` has all information.
     written: Option<Arc<WrittenMap>>,
     /// For how long there may have been a newer document when this one was read from a cache. None for any other.
     age: Option<Duration>,
@@ -47,7 +47,7 @@ impl Document {
     /// Converts a structure or a map to a document.
     ///
     /// # Errors
-    /// `InvalidArgument` when the value is not a map, or a key in it cannot be written as text.
+    /// `InvalidArgument` when the value is not a map, or a key in it cannot be written as a string.
     pub fn from_serialize<T: Serialize + ?Sized>(value: &T) -> Result<Self> {
         match value.serialize(ser::ToValue) {
             Ok(Value::Map(root)) => Ok(Self::new(root)),
@@ -59,8 +59,8 @@ impl Document {
     /// Converts the document to a type of the program.
     ///
     /// Names of fields and enum variants match without regard to case, `_` and `-`; an exact match wins. Keys without a
-    /// field are ignored unless the type denies them. Text that is exactly a number or a boolean is accepted for a
-    /// field of that type, because environment variables contain text. Whole numbers are accepted for a text field.
+    /// field are ignored unless the type denies them. A string that is exactly a number or a boolean is accepted for a
+    /// field of that type, because environment variables contain strings. Integers are accepted for a string field.
     /// Other numbers and booleans are not, because they may have been written as `1.10` or `no`: in YAML they need
     /// quotes. Inside `#[serde(flatten)]`, `untagged` and internally tagged types, serde itself compares names and
     /// types, and they must match exactly.
@@ -87,7 +87,7 @@ impl Document {
 
     /// Writes the nested document as JSON, on one line.
     ///
-    /// Types are preserved: `1` is a whole number and `1.0` is not. JSON has no infinities and no NaN; they are written
+    /// Types are preserved: `1` is an integer and `1.0` is not. JSON has no infinities and no NaN; they are written
     /// as `{"$float": "inf"}`, `{"$float": "-inf"}` and `{"$float": "nan"}`.
     pub fn to_json(&self) -> String {
         json::write(&self.root)

@@ -111,14 +111,14 @@ impl Edit {
 
     /// Returns a value that the program has removed, and has again in `result`, the merged configuration in its type:
     /// the defaults have it.
-    pub(super) fn comes_back(&self, result: &Map) -> Option<String> {
-        let comes_back = |path: &[String], value: Option<&Value>| {
+    pub(super) fn restored_default(&self, result: &Map) -> Option<String> {
+        let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
             is_there && value_at(&self.upper, path).is_none()
         };
         let removed = self.leaves.iter().map(|leaf| &leaf.change);
         let mut removed = removed.filter(|change| change.value.as_ref().is_none_or(Value::is_null));
-        removed.find(|change| comes_back(&change.path, change.value.as_ref())).map(|change| change.path.join("."))
+        removed.find(|change| restored_default(&change.path, change.value.as_ref())).map(|change| change.path.join("."))
     }
 }
 
@@ -206,7 +206,7 @@ fn add_leaf_edits(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, f
     }
 }
 
-/// Where a value of the program is or belongs in a stored document, and what is there. A new entry lies in the map that
+/// Where a value of the program is or belongs in a stored document, and what is there. A new entry is put in the map that
 /// the program means, in the program's spelling.
 fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool) -> (Vec<String>, Option<&'a Value>) {
     if !is_new && let Some((place, value)) = find(stored, path) {
@@ -262,7 +262,7 @@ pub(super) fn own(wanted: &Map, before: &Map, upper: &Map) -> Map {
                     own => Value::Map(own),
                 }
             }
-            // The program may have converted a text such as "8080" to a number, so its previous value is compared too.
+            // The program may have converted a string such as "8080" to a number, so its previous value is compared too.
             (value, Some(upper)) if value == upper || before.get(key) == Some(value) => continue,
             (value, _) => value.clone(),
         };

@@ -3,8 +3,9 @@
 //! Every value of the document has a key of its own. For example, `{server: {port: 8080}}` in the configuration `billing`
 //! is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the same layout.
 //!
-//! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction of a save, and `tracker.rs` decides
-//! what a watch reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache.
+//! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction
+//! of a save, and `tracker.rs` decides what a watch reports. None of them does any I/O. `known.rs` remembers what is
+//! stored, and passes it to the cache.
 //! `history.rs` records versions, and `edits.rs` changes single values for the command line.
 
 use std::fmt;
@@ -23,8 +24,7 @@ use crate::cache::{Answer, CacheFallback, Cached};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KvClient, Range};
 use crate::time::{BootTime, Deadline};
 
 mod config_watch;
@@ -111,7 +111,8 @@ impl Client {
 }
 
 impl EtcdSource {
-    /// Sets a limit for each call, covering all of its requests. Without it, each request has the client's request timeout.
+    /// Sets a timeout for each call, covering all of its requests. Without it, each request has the client's request
+    /// timeout.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = Some(timeout);
         self
@@ -125,7 +126,7 @@ impl EtcdSource {
     /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, and neither has this source had
     /// one before, this returns the last known document from the client's [`cache_dir`](crate::ClientConfig::cache_dir),
     /// if it is there. That is never older than one that this client has read or saved, and may be NotFound. A warning in
-    /// the log says so. Save such a document with [`EtcdSource::save_if`] and its revision:
+    /// a warning is logged. Save such a document with [`EtcdSource::save_if`] and its revision:
     /// [`EtcdSource::save`] would overwrite what is newer in etcd.
     ///
     /// # Errors
@@ -150,7 +151,7 @@ impl EtcdSource {
         };
         let (stored, age) = match answer.inspect_err(|error| self.known.cache.refused(error))? {
             Answer::Current(stored) => {
-                self.known.heard(&stored, requested_at);
+                self.known.record(&stored, requested_at);
                 (stored, None)
             }
             Answer::Cached(Cached { snapshot, age }) => {
@@ -180,7 +181,7 @@ impl EtcdSource {
                 fallback.end();
             }
             match answer {
-                Ok(stored) => known.heard_late(&stored, requested_at),
+                Ok(stored) => known.record_late(&stored, requested_at),
                 // The next load returns the error, if it is still there.
                 Err(error) => known.cache.refused(&error),
             }

@@ -27,13 +27,13 @@ use super::edit::Edit;
 use super::source::{Source, SourceWatch, name_or_default};
 use super::yaml;
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 
 const LOAD: &str = "config.load";
 const SAVE: &str = "config.save";
 
 /// How long to wait before reading an empty file again, because somebody may be writing it.
-const BEING_WRITTEN: Duration = Duration::from_millis(50);
+const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
 /// A configuration document in a YAML file.
 ///
@@ -43,7 +43,7 @@ const BEING_WRITTEN: Duration = Duration::from_millis(50);
 ///
 /// Saving replaces the whole file atomically, so readers never see a part of it. Only the lines of changed values
 /// differ afterwards: comments, order, format and encoding stay. If that is impossible, the whole document is written
-/// anew, without comments, and a warning is logged. A new file can only be read by its owner (mode
+/// from scratch, without comments, and a warning is logged. A new file can only be read by its owner (mode
 /// 0600, in a directory with mode 0750). An existing file keeps its mode and, as far as the system allows, its owner.
 /// If the path is a symbolic link, the link stays and its target is replaced.
 ///
@@ -56,7 +56,7 @@ pub struct FileSource(Arc<Place>);
 #[derive(Debug)]
 struct Place {
     file: PathBuf,
-    /// The path as text, for errors and logs.
+    /// The path as a string, for errors and logs.
     shown: String,
     /// What was last found to be ignored in the file.
     warnings: Mutex<Vec<String>>,
@@ -172,7 +172,7 @@ impl Place {
             return Ok(bytes);
         }
         // Many programs, including those in Go, truncate a file before they write it.
-        std::thread::sleep(BEING_WRITTEN);
+        std::thread::sleep(WRITE_GRACE_PERIOD);
         self.read_now()
     }
 

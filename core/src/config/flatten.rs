@@ -1,7 +1,7 @@
 //! Converts a nested document to leaves under lower-case dotted paths, and back.
 //!
-//! A path in lower case does not tell `HTTP_PROXY` from `http_proxy`, nor the key `k8s.io` from two keys. A leaf for which
-//! this matters also has a name: the list of its keys. [`unflatten`] uses the names.
+//! A path in lower case does not distinguish `HTTP_PROXY` from `http_proxy`, nor the key `k8s.io` from two keys. A leaf
+//! for which this matters also has a name: the list of its keys. [`unflatten`] uses the names.
 
 mod names;
 
@@ -65,7 +65,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>
     let named = |path: &str, leaf: &Found<'_>| !natural(path).eq(leaf.keys.iter().copied());
     let mut is_named: Vec<bool> = flat.iter().map(|(path, leaf)| named(path, leaf)).collect();
     // The names of some leaves also change how others are read. If that would be wrong, all have one.
-    if is_named.contains(&true) && !comes_back(&flat, &is_named, root) {
+    if is_named.contains(&true) && !restored_default(&flat, &is_named, root) {
         is_named.fill(true);
     }
     let leaf = |((path, found), is_named): ((String, Found<'_>), bool)| {
@@ -76,7 +76,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())
 }
 
-fn comes_back(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root: &Map) -> bool {
+fn restored_default(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root: &Map) -> bool {
     let leaves = flat
         .iter()
         .zip(is_named)

@@ -10,7 +10,7 @@ pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
 }
 
 pub(crate) fn write(root: &Map) -> String {
-    // Cannot fail: every key is text and every float is finite.
+    // Cannot fail: every key is a string and every float is finite.
     serde_json::to_string(&represented_map(root)).unwrap_or_default()
 }
 

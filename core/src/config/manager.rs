@@ -82,7 +82,7 @@ pub use self::sources_watch::Watch;
 /// }
 ///
 /// # async fn example() -> gocore_etcd_core::Result<()> {
-/// // Lazy: the program starts while etcd is away.
+/// // Lazy: the program starts while etcd is unavailable.
 /// let client = Client::connect(ClientConfig::new(["127.0.0.1:2379"]).lazy(true)).await?;
 /// let settings = Manager::new("billing", Settings { host: "localhost".into(), port: 8080 })
 ///     .path("/etc/billing")
@@ -197,8 +197,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Takes the flags of the configuration out of command-line arguments. Returns the other arguments and a help text.
     ///
     /// Each value of the defaults has a flag, such as `--server.max-conns 10` or `--server.max-conns=10` for the field
-    /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. Lists and maps are written in YAML. Nothing
-    /// after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence over
+    /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. Lists and maps are written in YAML.
+    /// Nothing after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence over
     /// everything but overrides. They are never written.
     ///
     /// # Errors
@@ -301,8 +301,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// # Errors
     /// Those of [`read`](Self::read); Unsupported when no source can be watched. If the base cannot be reached, which is a
-    /// [retryable](Error::is_retryable) error, the watch has begun, and the stored configuration applies as soon as it can
-    /// be read. After any other error nothing is watched.
+    /// [retryable](Error::is_retryable) error, the watch has started, and the stored configuration applies as soon as
+    /// it can be read. After any other error nothing is watched.
     ///
     /// # Cancel safety
     /// Safe.

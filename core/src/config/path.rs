@@ -13,7 +13,7 @@ enum Step {
     Item(usize),
 }
 
-/// The steps to the deepest value on a path that exists, and the rest of the path. That is empty or begins with `.` or
+/// The steps to the deepest value on a path that exists, and the rest of the path. That is empty or starts with `.` or
 /// `[`.
 fn follow<'a>(value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
@@ -41,7 +41,7 @@ fn after<'a>(step: Step, value: &Written, path: &'a str) -> (Vec<Step>, &'a str)
     ([vec![step], steps].concat(), rest)
 }
 
-/// What follows `key` in `path`, if that begins with it.
+/// What follows `key` in `path`, if that starts with it.
 fn after_key<'a>(path: &'a str, key: &str) -> Option<&'a str> {
     let end = path.char_indices().nth(key.chars().count()).map_or(path.len(), |(at, _)| at);
     let (start, rest) = path.split_at(end);

@@ -221,7 +221,7 @@ impl SerializeMap for Entries {
             Value::Bool(key) => key.to_string(),
             Value::Int(key) => key.to_string(),
             Value::Uint(key) => key.to_string(),
-            _ => return Err(Unfit::custom("the key of a map must be text, a whole number or a boolean")),
+            _ => return Err(Unfit::custom("the key of a map must be a string, an integer or a boolean")),
         };
         Ok(())
     }

@@ -9,7 +9,7 @@ use super::document::Document;
 use super::edit::Edit;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::BootTime;
 use crate::watch::Staleness;
 
@@ -56,7 +56,7 @@ pub trait Source: Send + Sync {
     /// Replaces the stored document. Returns the new revision, or 0 if the source has no revisions.
     ///
     /// # Errors
-    /// ReadOnly, which is also the default implementation. If the answer was lost, [`Error::maybe_applied`] is true.
+    /// ReadOnly, which is also the default implementation. If the response was lost, [`Error::maybe_applied`] is true.
     fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
         let _ = document;
         async { Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name())) }.boxed()

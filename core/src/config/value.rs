@@ -15,13 +15,13 @@ pub enum Value {
     Null,
     /// `true` or `false`.
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i64),
-    /// A whole number above [`i64::MAX`]; smaller ones are [`Value::Int`].
+    /// An integer above [`i64::MAX`]; smaller ones are [`Value::Int`].
     Uint(u64),
     /// A floating-point number.
     Float(f64),
-    /// A text.
+    /// A string.
     Text(String),
     /// A list.
     List(Vec<Value>),
@@ -38,7 +38,7 @@ impl Value {
         }
     }
 
-    /// The value of a whole number that fits into an `i64`, else None.
+    /// The value of an integer that fits into an `i64`, else None.
     pub fn as_i64(&self) -> Option<i64> {
         match self {
             Self::Int(value) => Some(*value),
@@ -47,7 +47,7 @@ impl Value {
         }
     }
 
-    /// The value of a whole number that is not negative, else None.
+    /// The value of an integer that is not negative, else None.
     pub fn as_u64(&self) -> Option<u64> {
         match self {
             Self::Int(value) => u64::try_from(*value).ok(),
@@ -56,7 +56,7 @@ impl Value {
         }
     }
 
-    /// The value of a number, else None. Whole numbers are converted, large ones to the nearest float.
+    /// The value of a number, else None. Integers are converted, large ones to the nearest float.
     pub fn as_f64(&self) -> Option<f64> {
         match self {
             Self::Int(value) => Some(*value as f64),
@@ -66,7 +66,7 @@ impl Value {
         }
     }
 
-    /// The value of a text, else None.
+    /// The value of a string, else None.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Self::Text(value) => Some(value),

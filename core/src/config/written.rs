@@ -1,6 +1,6 @@
 //! Values together with how they were written.
 //!
-//! `pin: 01234` is a number by the rules of YAML, but a program that expects a text means the digits. So the text of a
+//! `pin: 01234` is a number by the rules of YAML, but a program that expects a string means the digits. So the text of a
 //! scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that enum.
 
 use std::cmp::Reverse;
@@ -30,7 +30,7 @@ pub enum Written {
     List(Vec<Written>),
     /// A map.
     Map(WrittenMap),
-    /// An environment variable with a list or map, for a value of unknown type. It may also be meant as a text.
+    /// An environment variable with a list or map, for a value of unknown type. It may also be meant as a string.
     Variable {
         /// The value of the variable.
         text: String,
@@ -148,8 +148,9 @@ impl Written {
         }
     }
 
-    /// The paths of the numbers and booleans that JSON writes in another way than they were written, such as `01234`, `1.10`
-    /// and `NO`. A program that expects a string there would read another one from the JSON. `path` is that of this value.
+    /// The paths of the numbers and booleans that JSON writes in another way than they were written, such as `01234`,
+    /// `1.10` and `NO`. A program that expects a string there would read another one from the JSON. `path` is that of
+    /// this value.
     pub fn changed_by_json(&self, path: &str) -> Vec<String> {
         let below = |key: &str, value: &Self| {
             value.changed_by_json(&if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") })
@@ -164,12 +165,12 @@ impl Written {
         }
     }
 
-    fn expect_text_of(&mut self, default: &Value) {
+    fn expect_string_of(&mut self, default: &Value) {
         match (self, default) {
-            (Self::Map(map), Value::Map(defaults)) => map.expect_texts_of(defaults),
+            (Self::Map(map), Value::Map(defaults)) => map.expect_strings_of(defaults),
             (Self::List(items), Value::List(defaults)) => {
                 if let Some(default) = typical_item(defaults) {
-                    items.iter_mut().for_each(|item| item.expect_text_of(&default));
+                    items.iter_mut().for_each(|item| item.expect_string_of(&default));
                 }
             }
             (Self::Scalar { value, text }, Value::Text(_)) if !value.is_null() => {
@@ -296,11 +297,11 @@ impl WrittenMap {
         }
     }
 
-    /// Makes a text of each value whose default is a text, as it was written. For programs without types of their own.
-    pub(crate) fn expect_texts_of(&mut self, defaults: &Map) {
+    /// Makes a string of each value whose default is a string, as it was written. For programs without types of their own.
+    pub(crate) fn expect_strings_of(&mut self, defaults: &Map) {
         for (key, default) in defaults {
             if let Some(value) = self.entries.get_mut(key) {
-                value.expect_text_of(default);
+                value.expect_string_of(default);
             }
         }
     }

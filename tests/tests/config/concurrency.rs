@@ -1,4 +1,4 @@
-//! With concurrent saves, loads and watches, nobody sees a document that was never saved.
+//! With concurrent saves, loads and watches, no client sees a document that was never saved.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::SeqCst};
@@ -71,15 +71,15 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     for through in [server.endpoint(), proxy.endpoint()] {
         let mut watch = source(&client([through]).await).watch().expect("watch");
         watchers.spawn(async move {
-            let (mut last, mut told) = (0, 0);
+            let (mut last, mut reported) = (0, 0);
             loop {
                 // The wait is dropped and started again, which loses nothing.
                 let Ok(change) = timeout(Duration::from_millis(5), watch.next()).await else { continue };
                 let change = change.expect("no error");
                 assert!(change.revision > last, "{} after {last}", change.revision);
-                (last, told) = (change.revision, told + 1);
+                (last, reported) = (change.revision, reported + 1);
                 if value_of(&change.document.expect("there is always a document")) == -1 {
-                    return told;
+                    return reported;
                 }
             }
         });
@@ -97,6 +97,6 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     over.store(true, SeqCst);
     readers.join_all().await;
     first.save(&saved(-1)).await.expect("the last one");
-    let told = timeout(SOON, watchers.join_all()).await.expect("every watcher comes to the last document");
-    println!("{told:?} of {} documents", next.load(SeqCst));
+    let reported = timeout(SOON, watchers.join_all()).await.expect("every watcher comes to the last document");
+    println!("{reported:?} of {} documents", next.load(SeqCst));
 }

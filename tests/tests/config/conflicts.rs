@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 
-use crate::fixtures::{PREFIX, alone, fails, leaves, stored};
+use crate::fixtures::{PREFIX, fails, leaves, server_with_source, stored};
 
 /// A source that has not seen anything yet.
 fn another(client: &Client) -> EtcdSource {
@@ -11,7 +11,7 @@ fn another(client: &Client) -> EtcdSource {
 
 #[tokio::test]
 async fn a_conditional_save_is_refused_whatever_somebody_else_has_done() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     let kv = client.kv();
     for size in [3, 101] {
         for change in ["nothing", "elsewhere", "put", "create", "delete", "save", "save the same"] {
@@ -43,8 +43,8 @@ async fn a_conditional_save_is_refused_whatever_somebody_else_has_done() {
 }
 
 #[tokio::test]
-async fn a_deletion_before_the_last_look_is_a_conflict_for_who_has_looked_earlier() {
-    let (_server, client, source) = alone().await;
+async fn a_deletion_before_the_last_load_is_a_conflict_for_an_earlier_revision() {
+    let (_server, client, source) = server_with_source().await;
     source.save(&leaves(3, 1)).await.expect("save");
     let revision = source.load().await.expect("load").revision();
     client.kv().delete(format!("{PREFIX}leaf00001")).await.expect("delete");
@@ -55,7 +55,7 @@ async fn a_deletion_before_the_last_look_is_a_conflict_for_who_has_looked_earlie
 
 #[tokio::test]
 async fn with_revision_0_it_is_saved_only_where_nothing_is_stored() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     let revision = source.save_if(&leaves(200, 1), 0).await.expect("save");
     for size in [1, 200] {
         fails(ErrorKind::Conflict, source.save_if(&leaves(size, 2), 0).await);
@@ -65,8 +65,8 @@ async fn with_revision_0_it_is_saved_only_where_nothing_is_stored() {
 }
 
 #[tokio::test]
-async fn what_was_stored_at_a_revision_that_etcd_has_not_is_a_conflict() {
-    let (server, client, source) = alone().await;
+async fn what_was_stored_at_a_revision_that_etcd_lacks_is_a_conflict() {
+    let (server, client, source) = server_with_source().await;
     let old = source.save(&leaves(3, 1)).await.expect("save");
     let new = client.kv().put("/other", "").await.expect("put");
     server.client().await.kv_client().compact(new, None).await.expect("compact");

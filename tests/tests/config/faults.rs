@@ -1,4 +1,4 @@
-//! Saves whose answer is lost, and a cluster that is restored from a backup.
+//! Saves whose response is lost, and a cluster that is restored from a backup.
 
 use std::time::Duration;
 
@@ -6,11 +6,11 @@ use gocore_etcd_core::{ErrorKind, EtcdSource};
 use gocore_etcd_tests::fixtures::{SOON, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{PREFIX, alone, json, leaves, stored};
+use crate::fixtures::{PREFIX, json, leaves, server_with_source, stored};
 use crate::watching::next;
 
 #[tokio::test]
-async fn a_save_whose_answer_was_lost_says_so_and_is_never_sent_again() {
+async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let source: EtcdSource = client([proxy.endpoint()]).await.config_source("app").expect("source");
@@ -71,8 +71,8 @@ async fn after_a_lost_save_the_next_one_is_right_whatever_became_of_it() {
 }
 
 #[tokio::test]
-async fn in_a_restored_cluster_a_save_replaces_also_what_has_come_back() {
-    let (mut server, client, source) = alone().await;
+async fn in_a_restored_cluster_a_save_replaces_the_restored_keys_too() {
+    let (mut server, client, source) = server_with_source().await;
     source.save(&json(r#"{"a": 1, "b": 1}"#)).await.expect("save");
     let backup = server.back_up();
     server.restart().await;
@@ -88,7 +88,7 @@ async fn in_a_restored_cluster_a_save_replaces_also_what_has_come_back() {
     server.restore(backup);
     server.restart().await;
 
-    // The source knows `a` as it is stored now, but not `b`, which the restore has brought back.
+    // The source knows `a` as it is stored now, but not `b`, which the restore has restored.
     eventually(SOON, "etcd is back", async || client.kv().get("/other").await.ok()).await;
     let revision = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
     assert!(revision < seen.revision, "{revision} after {}", seen.revision);

@@ -11,7 +11,7 @@ use gocore_etcd_tests::fixtures::client_of;
 pub(crate) const PREFIX: &str = "/go-core/config/app/";
 
 /// A server, a client with a direct connection to it, and the configuration `app`.
-pub(crate) async fn alone() -> (Server, Client, EtcdSource) {
+pub(crate) async fn server_with_source() -> (Server, Client, EtcdSource) {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let source = client.config_source("app").expect("source");

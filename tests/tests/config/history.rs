@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{SOON, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
 use crate::watching::next;
 
 const HISTORY: &str = "/go-core/.gocore-history/app/";
@@ -38,7 +38,7 @@ fn large(bytes: usize, letter: &str) -> Document {
 
 #[tokio::test]
 async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_recorded_first() {
-    let (_server, client, plain) = alone().await;
+    let (_server, client, plain) = server_with_source().await;
     plain.save(&json(r#"{"a": 0}"#)).await.expect("save");
     assert_eq!(keys(&client, "").await, [""; 0], "off by default");
     let source = recording(&client);
@@ -69,7 +69,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
 
 #[tokio::test]
 async fn concurrent_saves_have_one_version_each_in_their_order() {
-    let (_server, client, plain) = alone().await;
+    let (_server, client, plain) = server_with_source().await;
     let saves = (0..12).map(async |n| recording(&client).save(&leaves(1 + 20 * n, 1)).await);
     let mut revisions = try_join_all(saves).await.expect("all are saved");
     revisions.sort_unstable();
@@ -79,7 +79,7 @@ async fn concurrent_saves_have_one_version_each_in_their_order() {
 
 #[tokio::test]
 async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of_the_last_save() {
-    let (_server, client, _) = alone().await;
+    let (_server, client, _) = server_with_source().await;
     limited(&client, HistoryOptions::default().max_versions(3).max_bytes(2500))
         .save(&leaves(1, 0))
         .await
@@ -98,7 +98,7 @@ async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of
 
 #[tokio::test]
 async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
-    let (_server, client, plain) = alone().await;
+    let (_server, client, plain) = server_with_source().await;
     plain.save(&large(1_500_000, "a")).await.expect("save");
     let source = recording(&client);
     source.save(&large(1_500_000, "b")).await.expect("save");
@@ -120,7 +120,7 @@ async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
 
 #[tokio::test]
 async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
-    let (_server, client, _) = alone().await;
+    let (_server, client, _) = server_with_source().await;
     let source = recording(&client);
     for value in 1..=3 {
         source.save(&leaves(1, value)).await.expect("save");
@@ -147,7 +147,7 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
 
 #[tokio::test]
 async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
-    let (server, client, plain) = alone().await;
+    let (server, client, plain) = server_with_source().await;
     let (source, kv) = (recording(&client), client.kv());
     let previous = async || {
         for _ in 0..7 {
@@ -175,7 +175,7 @@ async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
 }
 
 #[tokio::test]
-async fn a_save_whose_answer_was_lost_has_one_version_and_a_late_rollback_is_a_conflict() {
+async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a_conflict() {
     let server = Server::plain().await;
     let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);
     let source = recording(&client([proxy.endpoint()]).await);

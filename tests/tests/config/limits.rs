@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
-use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
 
 /// A document of `count` leaves, with paths and values of these lengths.
 fn heavy(count: usize, path: usize, value: usize) -> Document {
@@ -23,8 +23,8 @@ fn names_the_limit(error: &Error, at_least: usize) {
 }
 
 #[tokio::test]
-async fn what_is_too_large_changes_nothing_and_says_how_large_it_is() {
-    let (_server, client, source) = alone().await;
+async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
+    let (_server, client, source) = server_with_source().await;
     source.save(&leaves(3, 1)).await.expect("save");
     let before = stored(&client).await;
     let revision = source.load().await.expect("load").revision();
@@ -34,13 +34,13 @@ async fn what_is_too_large_changes_nothing_and_says_how_large_it_is() {
     let refused = fails(ErrorKind::ResourceExhausted, source.save(&heavy(3, 10, 1_000_000)).await);
     names_the_limit(&refused, 3_000_000);
     assert_eq!(stored(&client).await, before);
-    source.save(&json(r#"{"a": 1}"#)).await.expect("the source goes on");
+    source.save(&json(r#"{"a": 1}"#)).await.expect("the source still works");
 }
 
 /// A new source also deletes all unknown keys between those that it saves, so its request is larger than the document.
 #[tokio::test]
 async fn what_etcd_has_room_for_is_saved_whatever_the_source_knows() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     client.kv().put(format!("{PREFIX}more"), "1").await.expect("put");
     let document = heavy(4000, 250, 10);
     let revision = source.save(&document).await.expect("save");
@@ -48,7 +48,7 @@ async fn what_etcd_has_room_for_is_saved_whatever_the_source_knows() {
 }
 
 #[tokio::test]
-async fn a_server_that_takes_more_gets_more() {
+async fn a_server_with_a_higher_limit_accepts_larger_documents() {
     let options = ServerOptions::new().flag("--max-request-bytes=8000000");
     let server = Server::start(options).await;
     let source = client_of(&server).await.config_source("app").expect("source");
@@ -76,7 +76,7 @@ async fn an_old_server_takes_as_many_values() {
 }
 
 #[tokio::test]
-async fn a_user_needs_rights_for_the_keys_of_the_configuration_alone() {
+async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
     let server = Server::restricted().await;
     server.grant(Permission::read_write(PREFIX).with_prefix()).await;
     let client = client_of_user(&server).await;

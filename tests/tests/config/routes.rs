@@ -10,7 +10,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use serde::{Deserialize, Serialize};
 
-use crate::fixtures::{alone, stored};
+use crate::fixtures::{server_with_source, stored};
 
 /// A program that expects strings, except in `any`.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ async fn through(source: &dyn Source, document: &Document) -> Document {
 
 #[tokio::test]
 async fn whatever_route_a_file_takes_a_program_reads_the_same_values() {
-    let (_server, client, etcd) = alone().await;
+    let (_server, client, etcd) = server_with_source().await;
     let folder = tempfile::tempdir().unwrap();
     let file = |name| FileSource::new(folder.path(), name).unwrap();
     let hops = prop::sample::select(vec![Hop::Etcd, Hop::NewSource, Hop::File, Hop::NewFile, Hop::Yaml]);
@@ -96,7 +96,7 @@ async fn whatever_route_a_file_takes_a_program_reads_the_same_values() {
 
 #[tokio::test]
 async fn a_change_of_the_spelling_alone_is_saved_and_plain_values_keep_the_stored_one() {
-    let (_server, client, etcd) = alone().await;
+    let (_server, client, etcd) = server_with_source().await;
     let folder = tempfile::tempdir().unwrap();
     let (file, path) = (FileSource::new(folder.path(), "app").unwrap(), folder.path().join("app.yaml"));
     fs::write(&path, "list: [010, 1] # stays\nversion: 1.1\n").unwrap();
@@ -114,7 +114,7 @@ async fn a_change_of_the_spelling_alone_is_saved_and_plain_values_keep_the_store
 
 #[tokio::test]
 async fn a_document_has_the_warnings_of_its_text_or_keys() {
-    let (_server, client, etcd) = alone().await;
+    let (_server, client, etcd) = server_with_source().await;
     let document = Document::from_yaml("a: !secret db\n---\nb: 1\n").unwrap();
     assert!(matches!(document.warnings(), [tag, second] if tag.contains("line 1") && second.contains("line 2")));
     client.kv().put("/go-core/config/app/a", "!secret db").await.unwrap();

@@ -4,11 +4,11 @@ use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 
-use crate::fixtures::{PREFIX, alone, fails, json, leaves, stored};
+use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
 
 #[tokio::test]
-async fn a_document_lies_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {
-    let (_server, client, source) = alone().await;
+async fn a_document_is_stored_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {
+    let (_server, client, source) = server_with_source().await;
     let document = json(
         r#"{"Server": {"Port": 8080, "Hosts": ["a", "yes"], "Empty": {}}, "name": "on", "ratio": 1.0, "ΟΔΟΣ": null}"#,
     );
@@ -30,8 +30,8 @@ async fn a_document_lies_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {
 }
 
 #[tokio::test]
-async fn names_of_entries_come_back_as_they_were_saved() {
-    let (_server, client, source) = alone().await;
+async fn names_of_entries_are_loaded_as_they_were_saved() {
+    let (_server, client, source) = server_with_source().await;
     let document = json(
         r#"{"env": {"HTTP_PROXY": "a", "no_proxy": "b"}, "labels": {"k8s.io/app": "web", "k8s.io/tier": [1]},
             "levels": {"org.app": "INFO", "org.app.db": "DEBUG"}, "a # b": {"\"": true, "é\u2028": 1.5}}"#,
@@ -41,7 +41,7 @@ async fn names_of_entries_come_back_as_they_were_saved() {
         client.config_source("app").expect("a new source").load().await.expect("load").nested(),
         document.nested()
     );
-    // What an operator puts has no comment. The names of its neighbours tell how to read it.
+    // What an operator puts has no comment. The names of its neighbours show how to read it.
     client.kv().put(format!("{PREFIX}labels.k8s.io/app"), "db").await.expect("put");
     let labels = source.load().await.expect("load").get("labels").expect("labels").clone();
     assert_eq!(labels.as_map().expect("a map")["k8s.io/app"], "db".into());
@@ -49,7 +49,7 @@ async fn names_of_entries_come_back_as_they_were_saved() {
 
 #[tokio::test]
 async fn a_document_of_any_size_replaces_another_in_one_revision() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     let neighbours = ["/go-core/config/app", "/go-core/config/app.x", "/go-core/config/app0/a", "/go-core/config/ap/a"];
     for neighbour in neighbours {
         client.kv().put(neighbour, "1").await.expect("put");
@@ -74,7 +74,7 @@ async fn a_document_of_any_size_replaces_another_in_one_revision() {
 
 #[tokio::test]
 async fn an_empty_document_is_stored_and_no_document_is_not_found() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     let error = fails(ErrorKind::NotFound, source.load().await);
     assert_eq!(error.key(), Some(PREFIX));
     let revision = source.save(&json("{}")).await.expect("save");
@@ -86,7 +86,7 @@ async fn an_empty_document_is_stored_and_no_document_is_not_found() {
 
 #[tokio::test]
 async fn a_malformed_value_is_named_with_its_key_line_and_column_and_can_be_saved_over() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     client.kv().put(format!("{PREFIX}a"), "1").await.expect("put");
     client.kv().put(format!("{PREFIX}b"), "x: 1\ny: ]").await.expect("put");
     let error = fails(ErrorKind::Malformed, source.load().await);
@@ -97,7 +97,7 @@ async fn a_malformed_value_is_named_with_its_key_line_and_column_and_can_be_save
 }
 
 #[tokio::test]
-async fn names_are_those_of_the_go_package_and_one_within_another_needs_consent() {
+async fn names_are_those_of_the_go_package_and_a_nested_name_needs_an_option() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     for (name, path) in [("", "config"), ("/", "config"), ("/app/", "app"), ("a b", "a b")] {
@@ -120,8 +120,8 @@ async fn names_are_those_of_the_go_package_and_one_within_another_needs_consent(
 }
 
 #[tokio::test]
-async fn a_document_that_would_not_come_back_is_refused_before_anything_is_sent() {
-    let (server, _client, source) = alone().await;
+async fn a_document_that_would_not_round_trip_is_refused_before_anything_is_sent() {
+    let (server, _client, source) = server_with_source().await;
     let before = server.metrics().await.requests_of("Txn");
     for document in [r#"{"a": 1, "A": 2}"#, r#"{"a": {"b": 1}, "a.b": 2}"#, r#"{"": 1}"#, r#"{"a\u0000": 1}"#] {
         let error = fails(ErrorKind::InvalidArgument, source.save(&json(document)).await);

@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{SOON, client, client_of, poll_repeatedly};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{PREFIX, alone, json, leaves};
+use crate::fixtures::{PREFIX, json, leaves, server_with_source};
 
 /// How long the configuration must be absent before the watch reports it.
 const ABSENCE: Duration = Duration::from_secs(1);
@@ -19,7 +19,7 @@ pub(crate) async fn next(watch: &mut ConfigWatch) -> ConfigChange {
 }
 
 /// The document of the next change as JSON, and the changed paths.
-async fn told(watch: &mut ConfigWatch) -> (String, String) {
+async fn reported(watch: &mut ConfigWatch) -> (String, String) {
     let change = next(watch).await;
     let document = change.document.expect("a document");
     assert_eq!(document.revision(), change.revision);
@@ -32,8 +32,8 @@ fn is(document: &str, changed: &str) -> (String, String) {
 
 /// Checks that the watch reports nothing for a while.
 async fn silent(watch: &mut ConfigWatch) {
-    let told = timeout(Duration::from_millis(300), watch.next()).await;
-    assert!(told.is_err(), "{told:?}");
+    let reported = timeout(Duration::from_millis(300), watch.next()).await;
+    assert!(reported.is_err(), "{reported:?}");
 }
 
 /// Saves as the Go package does: deletes everything, then writes in another request.
@@ -60,10 +60,10 @@ impl GoSaver {
 
 #[tokio::test]
 async fn a_watch_reports_the_present_document_and_then_each_change() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     source.save(&json(r#"{"a": 1, "b": {"c": "x"}}"#)).await.expect("save");
     let mut watch = source.watch().expect("watch");
-    assert_eq!(told(&mut watch).await, is(r#"{"a":1,"b":{"c":"x"}}"#, "a b.c"));
+    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":{"c":"x"}}"#, "a b.c"));
     let revision = source.save(&json(r#"{"A": 1, "b": {"c": "z"}, "d": []}"#)).await.expect("save");
     client.kv().put("/go-core/config/apps/a", "2").await.expect("a neighbour");
     let change = next(&mut watch).await;
@@ -78,7 +78,7 @@ async fn a_watch_reports_the_present_document_and_then_each_change() {
 }
 
 #[tokio::test]
-async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_away_in_between() {
+async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_unavailable_in_between() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let source = client([proxy.endpoint()]).await.config_source("app").expect("source");
@@ -90,16 +90,16 @@ async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_away_in_between(
     silent(&mut watch).await;
     proxy.black_hole();
     saver.write(&leaves(3, 1)).await;
-    let told = timeout(ABSENCE * 3, watch.next()).await;
-    assert!(told.is_err(), "{told:?}");
+    let reported = timeout(ABSENCE * 3, watch.next()).await;
+    assert!(reported.is_err(), "{reported:?}");
     proxy.pass();
     let change = next(&mut watch).await;
     assert_eq!(change.document.expect("a document").flat(), leaves(3, 1).flat());
 }
 
 #[tokio::test]
-async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that_only_looks_briefly() {
-    let (server, _client, source) = alone().await;
+async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that_polls() {
+    let (server, _client, source) = server_with_source().await;
     let saver = GoSaver::of(&server).await;
     let mut watch = source.watch().expect("watch");
     let mut look = async || poll_repeatedly(async || watch.next().await).await.expect("no error");
@@ -117,10 +117,10 @@ async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that
 
 #[tokio::test]
 async fn a_malformed_value_is_reported_once_and_the_last_good_document_stays() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     source.save(&json(r#"{"a": 1, "b": 1}"#)).await.expect("save");
     let mut watch = source.watch().expect("watch");
-    assert_eq!(told(&mut watch).await, is(r#"{"a":1,"b":1}"#, "a b"));
+    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":1}"#, "a b"));
     client.kv().put(format!("{PREFIX}a"), "x: ]").await.expect("put");
     let error = timeout(SOON, watch.next()).await.expect("an error").expect_err("malformed");
     assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/config/app/a")));
@@ -128,7 +128,7 @@ async fn a_malformed_value_is_reported_once_and_the_last_good_document_stays() {
     client.kv().put(format!("{PREFIX}b"), "2").await.expect("put");
     silent(&mut watch).await;
     client.kv().put(format!("{PREFIX}a"), "1").await.expect("put");
-    assert_eq!(told(&mut watch).await, is(r#"{"a":1,"b":2}"#, "b"));
+    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":2}"#, "b"));
 }
 
 #[tokio::test]
@@ -165,13 +165,13 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
 
 #[tokio::test]
 async fn nothing_comes_after_the_client_was_closed() {
-    let (_server, client, source) = alone().await;
+    let (_server, client, source) = server_with_source().await;
     let mut watch = source.watch().expect("watch");
     let closing = async {
         source.save(&leaves(1, 1)).await.expect("save");
         client.close().await.expect("close");
     };
-    let ((), told) = tokio::join!(closing, async {
+    let ((), reported) = tokio::join!(closing, async {
         loop {
             match watch.next().await {
                 Ok(change) => assert!(change.document.is_some()),
@@ -179,7 +179,7 @@ async fn nothing_comes_after_the_client_was_closed() {
             }
         }
     });
-    assert_eq!(told.kind(), ErrorKind::Closed);
+    assert_eq!(reported.kind(), ErrorKind::Closed);
     assert_eq!(watch.next().await.expect_err("closed").kind(), ErrorKind::Closed);
     assert_eq!(source.watch().expect_err("closed").kind(), ErrorKind::Closed);
     assert_eq!(source.load().await.expect_err("closed").kind(), ErrorKind::Closed);

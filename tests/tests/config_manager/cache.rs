@@ -1,4 +1,4 @@
-//! Programs that start while etcd is unavailable begin with what they knew last.
+//! Programs that start while etcd is unavailable use their last known state.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -9,9 +9,9 @@ use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, EtcdSource, 
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 
-use crate::fixtures::{SOON, Settings, Told, manager, settings};
+use crate::fixtures::{HandlerCalls, SOON, Settings, manager, settings};
 
-/// Much less than the time limit of a request, after which a program without a cache gets an error.
+/// Much less than the timeout of a request, after which a program without a cache gets an error.
 const AT_ONCE: Duration = Duration::from_secs(4);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const PREFIX: &str = "/go-core/config/app/";
@@ -51,12 +51,12 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     server.freeze();
     let client = starting(&server.endpoint(), cache.path()).await;
     let (manager, view) = (in_etcd(&client), client.service_view("billing").expect("a view"));
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     let started = async { tokio::join!(manager.start_watch(), view.wait_synced(1)) };
     let (watched, synced) = tokio::time::timeout(AT_ONCE, started).await.expect("at once");
     watched.and(synced).expect("they begin");
     assert_eq!((manager.get().as_ref(), view.instances()), (&settings("b", 81), vec![billing]));
-    assert_eq!(told.next().await, "80 -> 81");
+    assert_eq!(reported.next().await, "80 -> 81");
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
     assert!(manager.last_error().is_some());
     let ages = || client.status().watches.into_iter().filter_map(|watch| watch.age_seconds);
@@ -68,9 +68,9 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     let is_current = async || (manager.age() == Some(Duration::ZERO) && view.age().is_zero()).then_some(());
     eventually(SOON, "etcd is back", is_current).await;
     assert!(manager.last_error().is_none());
-    told.nothing_more();
+    reported.assert_no_more();
     near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
-    assert_eq!(told.next().await, "81 -> 82");
+    assert_eq!(reported.next().await, "81 -> 82");
     registration.deregister().await.expect("deregister");
     eventually(SOON, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
     client.close().await.expect("close");
@@ -82,16 +82,16 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
 }
 
 #[tokio::test]
-async fn a_refused_configuration_is_not_what_the_next_start_begins_with() {
+async fn a_refused_configuration_is_not_what_the_next_start_starts_with() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let near = client_of(&server).await;
     let client = starting(&proxy.endpoint(), cache.path()).await;
     let manager = in_etcd(&client);
     manager.start_watch().await.expect("watch");
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     near.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
-    assert!(told.next().await.contains("must not be 0"));
+    assert!(reported.next().await.contains("must not be 0"));
     client.config_source("app").expect("a source").load().await.expect("a source without a manager accepts it");
     client.close().await.expect("close");
 
@@ -114,13 +114,13 @@ async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever(
         let source = client.config_source("app").expect("a source");
         eventually(SOON, "the stored value", async || (port(&source).await == Some(value)).then_some(())).await;
         client.close().await.expect("close");
-        // There and back, this is longer than a source waits before it uses the cache.
+        // The round trip is longer than a source waits before it uses the cache.
         proxy.delay(Duration::from_millis(300));
     }
 }
 
 #[tokio::test]
-async fn a_source_begins_with_its_last_document_and_follows_a_deletion() {
+async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let source = |client: &Client| client.config_source("app").expect("a source").with_timeout(AT_ONCE);
@@ -154,7 +154,7 @@ async fn a_source_begins_with_its_last_document_and_follows_a_deletion() {
 }
 
 #[tokio::test]
-async fn a_manager_whose_overlay_was_empty_starts_at_once_and_says_that_etcd_did_not_answer() {
+async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_did_not_answer() {
     let server = Server::plain().await;
     let (cache, home) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
     let with_overlay = |client: &Client| {
@@ -173,7 +173,7 @@ async fn a_manager_whose_overlay_was_empty_starts_at_once_and_says_that_etcd_did
 }
 
 #[tokio::test]
-async fn a_late_answer_is_what_the_next_start_begins_with() {
+async fn a_late_answer_is_what_the_next_start_starts_with() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let near = client_of(&server).await;
@@ -201,7 +201,7 @@ async fn a_late_answer_is_what_the_next_start_begins_with() {
 }
 
 #[tokio::test]
-async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_says_so() {
+async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_reports_it() {
     let server = Server::plain().await;
     let (cache, near) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
     let restarted = async || {
@@ -220,7 +220,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     let manager = in_etcd(&client).start_with_last_accepted(true);
     manager.start_watch().await.expect("watch");
     assert_eq!(manager.get().as_ref(), &settings("b", 81));
-    let error = manager.last_error().expect("it says so").to_string();
+    let error = manager.last_error().expect("an error").to_string();
     assert!(error.contains("the last accepted one applies") && manager.age() >= Some(DAY), "{error}");
     assert!(manager.read().await.is_err(), "only the first read falls back");
 

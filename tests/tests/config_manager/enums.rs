@@ -116,7 +116,7 @@ struct Inner {
 }
 
 #[tokio::test]
-async fn texts_without_quotes_stay_as_they_were_written_inside_flatten_too() {
+async fn strings_without_quotes_stay_as_they_were_written_inside_flatten_too() {
     let inner = |pin: &str, port, zones: &[&str]| Outer {
         name: "a".to_owned(),
         inner: Inner { pin: pin.to_owned(), port, zones: zones.iter().map(|&zone| zone.to_owned()).collect() },

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::fixtures::{SOON, Settings, Told, manager, settings};
+use crate::fixtures::{HandlerCalls, SOON, Settings, manager, settings};
 
 const PREFIX: &str = "/go-core/config/app/";
 
@@ -88,7 +88,7 @@ impl<S: Source> Source for Contended<S> {
 }
 
 #[tokio::test]
-async fn a_write_that_others_were_faster_than_keeps_their_values_too() {
+async fn a_write_keeps_the_values_of_concurrent_writes() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     in_etcd(&client, settings("a", 1)).await.read().await.expect("read");
@@ -101,12 +101,12 @@ async fn a_write_that_others_were_faster_than_keeps_their_values_too() {
 }
 
 #[tokio::test]
-async fn every_save_is_told_once_and_never_half() {
+async fn every_save_is_reported_once_and_never_partly() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let manager = in_etcd(&client, settings("a", 1)).await;
     let other = in_etcd(&client, settings("a", 1)).await;
-    let (told, other_told) = (Told::by(&manager), Told::by(&other));
+    let (reported, other_told) = (HandlerCalls::of(&manager), HandlerCalls::of(&other));
     manager.start_watch().await.expect("watch");
     other.start_watch().await.expect("watch");
     for port in 2..10 {
@@ -117,12 +117,12 @@ async fn every_save_is_told_once_and_never_half() {
         } else {
             manager.write(settings("a", port)).await.expect("write");
         }
-        for told in [&told, &other_told] {
-            assert_eq!(told.next().await, format!("{} -> {port}", port - 1));
+        for reported in [&reported, &other_told] {
+            assert_eq!(reported.next().await, format!("{} -> {port}", port - 1));
         }
     }
-    told.nothing_more();
-    other_told.nothing_more();
+    reported.assert_no_more();
+    other_told.assert_no_more();
 }
 
 #[tokio::test]
@@ -138,7 +138,7 @@ async fn a_closed_client_ends_the_watch_and_the_configuration_stays() {
 }
 
 #[tokio::test]
-async fn updates_at_the_same_time_are_all_made() {
+async fn concurrent_updates_are_all_applied() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let managers = futures_util::future::join_all((0..4).map(|_| in_etcd(&client, settings("a", 0)))).await;
@@ -154,7 +154,7 @@ async fn updates_at_the_same_time_are_all_made() {
 }
 
 #[tokio::test]
-async fn a_manager_that_starts_while_etcd_is_away_follows_it_later() {
+async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let server = Server::plain().await;
     let near = client_of(&server).await;
     near.kv().put(format!("{PREFIX}server.port"), "2").await.expect("put");
@@ -163,13 +163,13 @@ async fn a_manager_that_starts_while_etcd_is_away_follows_it_later() {
     let config = ClientConfig::new([proxy.endpoint()]).lazy(true).request_timeout(Duration::from_millis(300));
     let client = Client::connect(config).await.expect("connect");
     let manager = in_etcd(&client, settings("a", 80)).await;
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     let error = manager.start_watch().await.expect_err("etcd is away");
     assert!(error.is_retryable() && error.to_string().contains("call start_watch again"), "{error}");
     assert_eq!((manager.age(), manager.get().server.port), (None, 80));
     assert!(manager.last_error().is_some());
     proxy.pass();
-    assert_eq!(told.next().await, "80 -> 2");
+    assert_eq!(reported.next().await, "80 -> 2");
     assert!(manager.last_error().is_none());
 
     // This one waits.

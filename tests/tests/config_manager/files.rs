@@ -47,13 +47,13 @@ impl Watched {
         tokio::time::timeout(NOTIFIED, self.watch.next()).await.expect("a notification")
     }
 
-    async fn tells(&mut self, port: i64) {
+    async fn reports(&mut self, port: i64) {
         let change = self.next().await.expect("a change");
         let document = change.document.expect("a document");
         assert_eq!(document.get("port").and_then(|port| port.as_i64()), Some(port));
     }
 
-    async fn tells_nothing_stored(&mut self) {
+    async fn reports_nothing_stored(&mut self) {
         assert_eq!(self.next().await.expect("a change").document, None);
     }
 }
@@ -61,34 +61,34 @@ impl Watched {
 #[tokio::test]
 async fn every_way_of_saving_is_noticed() {
     let mut watched = watched_file();
-    watched.tells(1).await;
+    watched.reports(1).await;
     let (file, other) = (watched.path("etc/app.yaml"), watched.path("etc/app.yaml~"));
     write(&file, 2);
-    watched.tells(2).await;
+    watched.reports(2).await;
     // A new file is renamed over the old one.
     write(&other, 3);
     fs::rename(&other, &file).expect("renamed");
-    watched.tells(3).await;
+    watched.reports(3).await;
     // The old one is renamed to a backup first.
     fs::rename(&file, &other).expect("renamed");
     write(&file, 4);
-    watched.tells(4).await;
+    watched.reports(4).await;
     fs::remove_file(&file).expect("removed");
     write(&file, 5);
-    watched.tells(5).await;
+    watched.reports(5).await;
     // The file is empty while a program takes its time to write it.
     fs::write(&file, "").expect("truncated");
     assert!(tokio::time::timeout(Duration::from_millis(500), watched.watch.next()).await.is_err());
     write(&file, 15);
-    watched.tells(15).await;
+    watched.reports(15).await;
     fs::write(&file, "port: [").expect("written");
     assert_eq!(watched.next().await.expect_err("not YAML").kind(), ErrorKind::Malformed);
     write(&file, 6);
-    watched.tells(6).await;
+    watched.reports(6).await;
     fs::remove_file(&file).expect("removed");
-    watched.tells_nothing_stored().await;
+    watched.reports_nothing_stored().await;
     write(&file, 7);
-    watched.tells(7).await;
+    watched.reports(7).await;
 }
 
 #[tokio::test]
@@ -102,13 +102,13 @@ async fn a_config_map_of_kubernetes_is_swapped_by_its_link() {
         symlink("..2024_1", root.join("etc/..data")).expect("a link");
         symlink("..data/app.yaml", root.join("etc/app.yaml")).expect("a link");
     });
-    watched.tells(1).await;
+    watched.reports(1).await;
     for (old, new, port) in [("..2024_1", "..2024_2", 2), ("..2024_2", "..2024_3", 3)] {
         generation(watched.root.path(), new, port);
         symlink(new, watched.path("etc/..data_tmp")).expect("a link");
         fs::rename(watched.path("etc/..data_tmp"), watched.path("etc/..data")).expect("renamed");
         fs::remove_dir_all(watched.path("etc").join(old)).expect("removed");
-        watched.tells(port).await;
+        watched.reports(port).await;
     }
 }
 
@@ -122,32 +122,32 @@ async fn a_link_further_up_is_followed_to_where_it_leads() {
         symlink("releases/1", root.join("current")).expect("a link");
         symlink("current/etc", root.join("etc")).expect("a link");
     });
-    watched.tells(1).await;
+    watched.reports(1).await;
     symlink("releases/2", watched.path("next")).expect("a link");
     fs::rename(watched.path("next"), watched.path("current")).expect("renamed");
-    watched.tells(2).await;
+    watched.reports(2).await;
     write(&watched.path("releases/2/etc/app.yaml"), 3);
-    watched.tells(3).await;
+    watched.reports(3).await;
 }
 
 #[tokio::test]
 async fn file_and_directory_may_come_later_and_be_replaced() {
     let mut watched = watched(|_| {});
-    watched.tells_nothing_stored().await;
+    watched.reports_nothing_stored().await;
     fs::create_dir(watched.path("etc")).expect("a directory");
     write(&watched.path("etc/app.yaml"), 1);
-    watched.tells(1).await;
+    watched.reports(1).await;
     fs::create_dir(watched.path("new")).expect("a directory");
     write(&watched.path("new/app.yaml"), 2);
     fs::rename(watched.path("etc"), watched.path("old")).expect("renamed");
     fs::rename(watched.path("new"), watched.path("etc")).expect("renamed");
-    watched.tells(2).await;
+    watched.reports(2).await;
     fs::remove_dir_all(watched.path("etc")).expect("removed");
     fs::create_dir(watched.path("etc")).expect("a directory");
     write(&watched.path("etc/app.yaml"), 3);
-    watched.tells(3).await;
+    watched.reports(3).await;
     write(&watched.path("etc/app.yaml"), 4);
-    watched.tells(4).await;
+    watched.reports(4).await;
 }
 
 #[tokio::test]

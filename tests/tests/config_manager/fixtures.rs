@@ -62,27 +62,27 @@ impl Directory {
 }
 
 /// The calls of a manager's handlers.
-pub(crate) struct Told(mpsc::Receiver<String>);
+pub(crate) struct HandlerCalls(mpsc::Receiver<String>);
 
-impl Told {
+impl HandlerCalls {
     /// Records each change as `old port -> new port`, and each error.
-    pub(crate) fn by(manager: &Manager<Settings>) -> Self {
-        let (tell, told) = mpsc::channel();
-        let tell_error = tell.clone();
+    pub(crate) fn of(manager: &Manager<Settings>) -> Self {
+        let (sender, reported) = mpsc::channel();
+        let error_sender = sender.clone();
         manager.on_change(move |old, new| {
-            let _ = tell.send(format!("{} -> {}", old.server.port, new.server.port));
+            let _ = sender.send(format!("{} -> {}", old.server.port, new.server.port));
         });
         manager.on_error(move |error| {
-            let _ = tell_error.send(error.to_string());
+            let _ = error_sender.send(error.to_string());
         });
-        Self(told)
+        Self(reported)
     }
 
     pub(crate) async fn next(&self) -> String {
         gocore_etcd_tests::eventually(SOON, "a handler is called", async || self.0.try_recv().ok()).await
     }
 
-    pub(crate) fn nothing_more(&self) {
+    pub(crate) fn assert_no_more(&self) {
         assert_eq!(self.0.try_recv().ok(), None);
     }
 }

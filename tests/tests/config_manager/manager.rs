@@ -9,7 +9,7 @@ use gocore_etcd_core::{Error, ErrorKind, Result};
 use gocore_etcd_tests::Log;
 use tokio::sync::Semaphore;
 
-use crate::fixtures::{Directory, Settings, Told, manager, settings};
+use crate::fixtures::{Directory, HandlerCalls, Settings, manager, settings};
 
 #[tokio::test]
 async fn before_anything_is_read_the_defaults_apply_and_the_first_read_saves_them() {
@@ -17,9 +17,9 @@ async fn before_anything_is_read_the_defaults_apply_and_the_first_read_saves_the
     let manager = manager(settings("localhost", 80)).path(directory.path());
     assert_eq!(*manager.get(), settings("localhost", 80));
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 0, "nothing is done yet");
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     assert_eq!(*manager.read().await.expect("read"), settings("localhost", 80));
-    told.nothing_more();
+    reported.assert_no_more();
     assert_eq!(directory.read(), "host: localhost\nmax_connections: 10\nserver:\n  port: 80\n");
 }
 
@@ -42,7 +42,7 @@ async fn overrides_win_over_overlays_over_the_file_over_the_defaults() {
 }
 
 #[tokio::test]
-async fn a_text_without_quotes_stays_as_it_was_written_and_a_map_is_none() {
+async fn a_string_without_quotes_stays_as_written_and_a_map_is_refused() {
     let directory = Directory::with("Host: 0644\nserver: {port: 0x50}\n");
     let manager = manager(settings("a", 1)).path(directory.path());
     assert_eq!(*manager.read().await.expect("read"), settings("0644", 80));
@@ -52,31 +52,31 @@ async fn a_text_without_quotes_stays_as_it_was_written_and_a_map_is_none() {
 }
 
 #[tokio::test]
-async fn a_refused_configuration_leaves_the_old_one_in_force_and_says_why() {
+async fn a_refused_configuration_leaves_the_old_one_in_force_and_reports_why() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 80)).path(directory.path());
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
-    assert_eq!(told.next().await, "80 -> 1");
+    assert_eq!(reported.next().await, "80 -> 1");
     for (content, why) in [
         ("server: {port: 0}", "server.port: must not be 0"),
         ("server: {port: hush}", "server.port: expected"),
         ("server: [", "line 1"),
     ] {
         directory.write(content);
-        let error = told.next().await;
+        let error = reported.next().await;
         assert!(error.contains(why) && error.contains("app") && !error.contains("hush"), "{error}");
         assert_eq!(manager.last_error().expect("an error").to_string(), error);
         assert_eq!(manager.get().server.port, 1);
     }
     assert_eq!(manager.read().await.expect_err("not YAML").kind(), ErrorKind::Malformed);
     directory.write("server: {port: 2}");
-    assert_eq!(told.next().await, "1 -> 2");
+    assert_eq!(reported.next().await, "1 -> 2");
     assert!(manager.last_error().is_none());
     let error = manager.write(settings("a", 0)).await.expect_err("refused");
     assert_eq!((error.kind(), directory.read().as_str()), (ErrorKind::InvalidArgument, "server: {port: 2}"));
     assert!(manager.last_error().is_none(), "the stored configuration is in force");
-    told.nothing_more();
+    reported.assert_no_more();
 }
 
 #[tokio::test]
@@ -139,40 +139,40 @@ impl SourceWatch for Once {
 async fn a_read_that_fails_during_a_watch_leaves_no_error_that_nothing_would_solve() {
     let (directory, overlay) = (Directory::empty(), Overlay::default());
     let manager = manager(settings("a", 80)).path(directory.path()).overlay(overlay.clone());
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     overlay.0.store(true, Ordering::Relaxed);
     manager.read().await.expect("read");
     assert!(manager.last_error().expect("the overlay is missing").is_retryable());
     overlay.0.store(false, Ordering::Relaxed);
     manager.start_watch().await.expect("watch");
-    assert_eq!(told.next().await, "80 -> 1");
-    assert_eq!(told.next().await, "1 -> 2");
+    assert_eq!(reported.next().await, "80 -> 1");
+    assert_eq!(reported.next().await, "1 -> 2");
     overlay.0.store(true, Ordering::Relaxed);
     manager.read().await.expect("read");
     overlay.0.store(false, Ordering::Relaxed);
     assert!(manager.last_error().is_none());
-    told.nothing_more();
+    reported.assert_no_more();
 }
 
 #[tokio::test]
-async fn what_is_refused_and_then_taken_back_leaves_no_error() {
+async fn what_is_refused_and_then_reverted_leaves_no_error() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 1)).path(directory.path());
     manager.start_watch().await.expect("watch");
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     directory.write("server: {port: 0}");
-    assert!(told.next().await.contains("must not be 0"));
+    assert!(reported.next().await.contains("must not be 0"));
     directory.write("server: {port: 1}");
     let well = async || manager.last_error().is_none().then_some(());
     gocore_etcd_tests::eventually(crate::fixtures::SOON, "no error any more", well).await;
-    told.nothing_more();
+    reported.assert_no_more();
 }
 
 #[tokio::test]
 async fn no_change_is_missed_between_reading_and_watching() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 1)).path(directory.path());
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     for port in 2..40 {
         // Write at any moment during `start_watch`.
         let written = tokio::task::spawn_blocking({
@@ -185,7 +185,7 @@ async fn no_change_is_missed_between_reading_and_watching() {
         });
         manager.start_watch().await.expect("watch");
         written.await.expect("written");
-        assert_eq!(told.next().await, format!("{} -> {port}", port - 1));
+        assert_eq!(reported.next().await, format!("{} -> {port}", port - 1));
     }
 }
 
@@ -200,51 +200,51 @@ async fn handlers_are_called_in_order_and_one_that_panics_or_writes_disturbs_no_
         let (Some(manager), 2) = (writer.upgrade(), new.server.port) else { return };
         runtime.spawn(async move { manager.write(settings("a", 3)).await });
     });
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     let log = Log::capture("gocore_etcd_core=warn");
     manager.write(settings("a", 2)).await.expect("write");
     for change in ["1 -> 2", "2 -> 3"] {
-        assert!(told.next().await.contains("it panicked: a bug in the program"));
-        assert_eq!(told.next().await, change);
+        assert!(reported.next().await.contains("it panicked: a bug in the program"));
+        assert_eq!(reported.next().await, change);
     }
     assert!(manager.last_error().is_some_and(|error| error.to_string().contains("a bug in the program")));
     assert!(log.text().contains("a handler of the configuration panicked"));
     manager.write(settings("a", 3)).await.expect("write");
-    told.nothing_more();
+    reported.assert_no_more();
 }
 
 #[tokio::test]
-async fn after_stop_watch_nothing_is_told_and_after_a_reset_the_defaults_apply() {
+async fn after_stop_watch_nothing_is_reported_and_after_a_reset_the_defaults_apply() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 80)).path(directory.path());
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
-    assert_eq!(told.next().await, "80 -> 1");
+    assert_eq!(reported.next().await, "80 -> 1");
     manager.stop_watch();
     directory.write("server: {port: 2}");
     tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-    told.nothing_more();
+    reported.assert_no_more();
     assert_eq!(manager.get().server.port, 1);
     manager.reset();
     assert_eq!(*manager.get(), settings("a", 80));
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     manager.read().await.expect("read");
-    assert_eq!(told.next().await, "80 -> 2");
+    assert_eq!(reported.next().await, "80 -> 2");
 }
 
 #[tokio::test]
 async fn a_file_that_is_deleted_leaves_the_configuration_as_it_was() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 80)).path(directory.path());
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
-    assert_eq!(told.next().await, "80 -> 1");
+    assert_eq!(reported.next().await, "80 -> 1");
     std::fs::remove_file(directory.path().join("app.yaml")).expect("removed");
     tokio::time::sleep(std::time::Duration::from_millis(1500)).await;
-    told.nothing_more();
+    reported.assert_no_more();
     assert_eq!(manager.get().server.port, 1);
     manager.write(settings("a", 2)).await.expect("write");
-    assert_eq!(told.next().await, "1 -> 2");
+    assert_eq!(reported.next().await, "1 -> 2");
 }
 
 #[tokio::test]
@@ -288,7 +288,7 @@ async fn a_write_keeps_what_others_have_changed_and_refuses_to_undo_it() {
 }
 
 #[tokio::test]
-async fn defaults_are_not_saved_if_the_program_says_so() {
+async fn defaults_are_not_saved_if_the_option_is_off() {
     let directory = Directory::empty();
     let manager = manager(settings("a", 80)).path(directory.path()).save_defaults(false);
     manager.start_watch().await.expect("watch");
@@ -349,13 +349,13 @@ async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back
     let manager = manager(settings("a", 80)).source(source.clone());
     manager.start_watch().await.expect("watch");
     source.0.has_read.acquire().await.expect("open").forget();
-    let told = Told::by(&manager);
+    let reported = HandlerCalls::of(&manager);
     source.0.port.store(2, Ordering::Relaxed);
     manager.read().await.expect("read");
-    assert_eq!(told.next().await, "1 -> 2");
+    assert_eq!(reported.next().await, "1 -> 2");
     source.0.may_report.add_permits(1);
     let again = async || (source.0.watches.load(Ordering::Relaxed) == 2).then_some(());
     gocore_etcd_tests::eventually(crate::fixtures::SOON, "a new watch", again).await;
-    told.nothing_more();
+    reported.assert_no_more();
     assert_eq!(manager.get().server.port, 2);
 }

@@ -10,15 +10,15 @@ use gocore_etcd_tests::{Log, skip_unsupported};
 use crate::fixtures::{Directory, manager, settings};
 
 /// The environment variable with the test's directory, set only in the prepared process.
-const PLACE: &str = "CONFIG_MANAGER_TEST_PLACE";
+const DIRECTORY: &str = "CONFIG_MANAGER_TEST_DIRECTORY";
 
 /// Whether this is the prepared process. If not, runs the test `test` there, started by `command`.
-fn here_or_there(test: &str, place: &Directory, command: &mut Command) -> bool {
-    if env::var_os(PLACE).is_some() {
+fn run_in_prepared_process(test: &str, place: &Directory, command: &mut Command) -> bool {
+    if env::var_os(DIRECTORY).is_some() {
         return true;
     }
     let test = format!("process::{test}");
-    let command = command.args(["--exact", &test, "--nocapture"]).env(PLACE, place.path());
+    let command = command.args(["--exact", &test, "--nocapture"]).env(DIRECTORY, place.path());
     let output = command.output().expect("a process");
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -35,10 +35,14 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
     let directory = Directory::with("server: {port: 1}");
     let mut command = Command::new(this_program());
     command.env("APP_SERVER_PORT", "8080").env("APP_MAXCONNECTIONS", "7").env("APP_HOST", "").env("APP_TOKEN", "hush");
-    if !here_or_there("environment_variables_count_when_asked_for_below_the_overrides", &directory, &mut command) {
+    if !run_in_prepared_process(
+        "environment_variables_count_when_asked_for_below_the_overrides",
+        &directory,
+        &mut command,
+    ) {
         return;
     }
-    let place = env::var(PLACE).expect("a directory");
+    let place = env::var(DIRECTORY).expect("a directory");
     let without = manager(settings("a", 80)).path(&place);
     assert_eq!(without.read().await.expect("read").server.port, 1);
     let log = Log::capture("gocore_etcd_core=warn");
@@ -51,20 +55,20 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
 }
 
 #[tokio::test]
-async fn defaults_that_cannot_be_saved_apply_all_the_same() {
+async fn defaults_that_cannot_be_saved_still_apply() {
     let works = Command::new("unshare").args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]).output();
-    if env::var_os(PLACE).is_none() && !works.is_ok_and(|output| output.status.success()) {
+    if env::var_os(DIRECTORY).is_none() && !works.is_ok_and(|output| output.status.success()) {
         return skip_unsupported("a configuration on a read-only mount", "this machine allows no mounts of one's own");
     }
     let directory = Directory::empty();
     let mut command = Command::new("unshare");
-    let script = format!("mount -t tmpfs -o ro none \"${PLACE}\" && exec \"$0\" \"$@\"");
+    let script = format!("mount -t tmpfs -o ro none \"${DIRECTORY}\" && exec \"$0\" \"$@\"");
     command.args(["-rm", "sh", "-c", &script]).arg(this_program());
-    if !here_or_there("defaults_that_cannot_be_saved_apply_all_the_same", &directory, &mut command) {
+    if !run_in_prepared_process("defaults_that_cannot_be_saved_still_apply", &directory, &mut command) {
         return;
     }
     let log = Log::capture("gocore_etcd_core=warn");
-    let manager = manager(settings("a", 80)).path(env::var(PLACE).expect("a directory"));
+    let manager = manager(settings("a", 80)).path(env::var(DIRECTORY).expect("a directory"));
     assert_eq!(*manager.read().await.expect("read"), settings("a", 80));
     assert_eq!(log.lines(&["WARN", "the defaults could not be saved", "read only"]).len(), 1);
     let error = manager.write(settings("a", 1)).await.expect_err("a read-only mount");

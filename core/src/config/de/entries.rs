@@ -1,9 +1,10 @@
 //! Deserializes a map whose keys are data, not field names.
 //!
 //! A key with dots, such as `example.com`, comes back from etcd as nested maps, because the path of a leaf does not
-//! distinguish the two, unless the leaf itself names the keys. The type of the map's values decides how many parts the key has: the parts are joined again
-//! down to the first scalar or list, or to the first map with fields of the structure or variants of the enum. If the
-//! values are maps themselves, nothing tells where the key ends, and it is the first part.
+//! distinguish the two, unless the leaf itself names the keys. The type of the map's values decides how many parts the
+//! key has: the parts are joined again down to the first scalar or list, or to the first map with fields of the
+//! structure or variants of the enum. If the values are maps themselves, nothing shows where the key ends, and it is
+//! the first part.
 
 use std::borrow::Cow;
 use std::collections::btree_map;

@@ -1,4 +1,4 @@
-//! Reads numbers and booleans from text, and whole numbers from floats.
+//! Reads numbers and booleans from strings, and integers from floats.
 
 use crate::config::value::Value;
 
@@ -16,8 +16,8 @@ pub(super) fn whole(text: &str) -> Option<Value> {
     text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Uint)).ok()
 }
 
-/// Converts a float without a fraction, because some languages write a whole number as `5.0`. Above 2^53 a float does
-/// not identify a single whole number.
+/// Converts a float without a fraction, because some languages write an integer as `5.0`. Above 2^53 a float does
+/// not identify a single integer.
 pub(super) fn whole_float(value: f64) -> Option<Value> {
     const EXACT: f64 = 9_007_199_254_740_992.0;
     (value.fract() == 0.0 && value.abs() <= EXACT).then_some(Value::Int(value as i64))

@@ -46,7 +46,7 @@ enum Mode {
 }
 
 #[test]
-fn text_serves_numbers_and_booleans_as_the_environment_has_them() {
+fn strings_are_accepted_for_numbers_and_booleans() {
     let types: Types = read(r#"{"whole":"80","signed":"-5","ratio":"1.5","on":"true","maybe":"3"}"#).unwrap();
     assert_eq!(types, Types { whole: 80, signed: -5, ratio: 1.5, on: true, maybe: Some(3), ..Types::default() });
     for (on, word) in [(true, "1"), (true, "T"), (true, "yes"), (false, "0"), (false, "False"), (false, "off")] {
@@ -55,7 +55,7 @@ fn text_serves_numbers_and_booleans_as_the_environment_has_them() {
 }
 
 #[test]
-fn whole_numbers_serve_text_and_other_values_need_quotes() {
+fn integers_are_accepted_for_strings_and_other_values_need_quotes() {
     for number in ["1", "-5", "18446744073709551615"] {
         assert_eq!(read::<Types>(&format!(r#"{{"text":{number}}}"#)).unwrap().text, number);
     }
@@ -67,7 +67,7 @@ fn whole_numbers_serve_text_and_other_values_need_quotes() {
 }
 
 #[test]
-fn a_whole_float_serves_a_whole_number() {
+fn a_float_without_a_fraction_is_accepted_for_an_integer() {
     assert_eq!(read::<Types>(r#"{"whole":5.0}"#).unwrap().whole, 5);
     assert!(read::<Types>(r#"{"whole":5.5}"#).is_err());
     assert!(read::<Types>(r#"{"signed":1e300}"#).is_err());
@@ -80,10 +80,10 @@ fn what_does_not_fit_is_named_by_its_path_and_never_shown() {
         assert!(!error.contains("hunter2") && !error.contains("70000"), "{error}");
         error.trim_start_matches("config.document: malformed: ").to_owned()
     };
-    assert_eq!(error(r#"{"a":[{},{"whole":"hunter2"}]}"#), "a[1].whole: expected u16, found text");
+    assert_eq!(error(r#"{"a":[{},{"whole":"hunter2"}]}"#), "a[1].whole: expected u16, found a string");
     assert_eq!(error(r#"{"a":[{"whole":70000}]}"#), "a[0].whole: the value does not fit u16");
-    assert_eq!(error(r#"{"a":[{"on":2}]}"#), "a[0].on: expected a boolean, found a whole number");
-    assert_eq!(error(r#"{"a":[{"list":"hunter2"}]}"#), "a[0].list: expected a sequence, found text");
+    assert_eq!(error(r#"{"a":[{"on":2}]}"#), "a[0].on: expected a boolean, found an integer");
+    assert_eq!(error(r#"{"a":[{"list":"hunter2"}]}"#), "a[0].list: expected a sequence, found a string");
     assert_eq!(error(r#"{"a":[{"mode":"hunter2"}]}"#), "a[0].mode: expected one of read_only, fixed, range");
     assert_eq!(error(r#"{"a":[{"text":null}]}"#), "a[0].text: expected a string, found null");
     assert_eq!(error(r#"{"a":[{"address":"hunter2"}]}"#), "a[0].address: invalid IP address syntax");
@@ -109,7 +109,7 @@ fn names_match_without_regard_to_case_and_separators() {
 }
 
 #[test]
-fn variants_are_texts_or_maps_with_one_key() {
+fn variants_are_strings_or_maps_with_one_key() {
     let mode = |json: &str| read::<Types>(&format!(r#"{{"mode":{json}}}"#)).map(|types| types.mode);
     assert_eq!(mode(r#""read_only""#), Ok(Mode::ReadOnly));
     assert_eq!(mode(r#""ReadOnly""#), Ok(Mode::ReadOnly));
@@ -127,7 +127,7 @@ fn a_key_without_a_value_is_an_empty_collection() {
 }
 
 #[test]
-fn keys_with_dots_come_back_whole_where_the_values_are_scalars() {
+fn keys_with_dots_are_not_split_where_the_values_are_scalars() {
     let stored = r#"{"map":{"example":{"com":80,"org":{"a":1,"b":"2"}},"localhost":3}}"#;
     let map = read_stored::<Types>(stored).unwrap().map;
     let keys = ["example.com", "example.org.a", "example.org.b", "localhost"];
@@ -140,7 +140,7 @@ fn keys_with_dots_come_back_whole_where_the_values_are_scalars() {
 }
 
 #[test]
-fn keys_with_dots_come_back_whole_where_the_values_are_structures_lists_or_enums() {
+fn keys_with_dots_are_not_split_where_the_values_are_structures_lists_or_enums() {
     #[derive(Debug, Default, PartialEq, Deserialize)]
     #[serde(default)]
     struct Server {

@@ -45,7 +45,7 @@ fn settings(log_level: Level) -> Settings {
 }
 
 #[test]
-fn a_structure_comes_back_from_its_document() {
+fn a_structure_round_trips_through_a_document() {
     for level in [Level::Info, Level::Custom { verbosity: 3 }] {
         let settings = settings(level);
         let document = Document::from_serialize(&settings).unwrap();
@@ -73,7 +73,7 @@ fn a_value_is_found_by_its_path_in_any_case() {
 }
 
 #[test]
-fn a_text_that_is_no_json_object_is_malformed() {
+fn json_that_is_not_an_object_is_malformed() {
     let error = |json: &str| Document::from_json(json).unwrap_err();
     assert_eq!(error("[]").kind(), ErrorKind::Malformed);
     let broken = error("{\n  \"password\": \"hunter2\" x}").to_string();
@@ -82,14 +82,14 @@ fn a_text_that_is_no_json_object_is_malformed() {
 }
 
 #[test]
-fn a_document_is_not_stored_until_a_source_says_so() {
+fn a_document_has_no_revision_until_a_source_sets_one() {
     let document = Document::new(Map::new());
     assert_eq!(document.revision(), 0);
     assert_eq!(document.with_revision(7).revision(), 7);
 }
 
 #[test]
-fn yaml_is_read_as_in_a_file_and_written_so_that_it_comes_back() {
+fn yaml_is_read_as_in_a_file_and_round_trips() {
     let document = Document::from_yaml("server:\n  port: 8080\n  pin: 01234\n  name: 'no'\n").unwrap();
     assert_eq!(document.get("server.port"), Some(&8080.into()));
     assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap(), document);

@@ -94,16 +94,19 @@ fn what_a_higher_layer_gives_is_not_a_part_of_the_whole() {
 }
 
 #[test]
-fn what_the_defaults_would_bring_back_is_named() {
+fn a_removed_value_that_has_a_default_is_named() {
     let before = map("{labels: {a: 1}, tls: {cert: x}, port: 1}");
-    let comes_back = |wanted: &str, result: &str, upper: &str| {
-        Edit { upper: map(upper), ..edit(&before, &map(wanted), &before) }.comes_back(&map(result))
+    let restored_default = |wanted: &str, result: &str, upper: &str| {
+        Edit { upper: map(upper), ..edit(&before, &map(wanted), &before) }.restored_default(&map(result))
     };
     let all = "{labels: {a: 1}, tls: {cert: x}, port: 1}";
-    assert_eq!(comes_back("{labels: {}, tls: {cert: x}, port: 1}", all, "{}").as_deref(), Some("labels.a"));
-    assert_eq!(comes_back("{labels: {a: 1}, tls: null, port: 1}", all, "{}").as_deref(), Some("tls"));
-    assert_eq!(comes_back("{labels: {a: 1}, tls: null, port: 1}", "{labels: {a: 1}, tls: null, port: 1}", "{}"), None);
-    assert_eq!(comes_back("{labels: {a: 1}, tls: {cert: x}}", "{port: 5}", "{port: 5}"), None);
+    assert_eq!(restored_default("{labels: {}, tls: {cert: x}, port: 1}", all, "{}").as_deref(), Some("labels.a"));
+    assert_eq!(restored_default("{labels: {a: 1}, tls: null, port: 1}", all, "{}").as_deref(), Some("tls"));
+    assert_eq!(
+        restored_default("{labels: {a: 1}, tls: null, port: 1}", "{labels: {a: 1}, tls: null, port: 1}", "{}"),
+        None
+    );
+    assert_eq!(restored_default("{labels: {a: 1}, tls: {cert: x}}", "{port: 5}", "{port: 5}"), None);
 }
 
 /// The program has read the list `stored` as `before`. Returns what is stored when it wants `wanted`.

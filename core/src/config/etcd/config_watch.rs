@@ -10,7 +10,7 @@ use super::tracker::Tracker;
 use crate::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::error::{Error, Result};
-use crate::range::Range;
+use crate::kv_client::Range;
 use crate::tasks::Reading;
 use crate::watch::{Staleness, Update, Watch};
 
@@ -23,7 +23,7 @@ pub struct ConfigWatch {
     watch: Watch,
     tracker: Tracker,
     fallback: CacheFallback,
-    /// How old the last known document was when the watch began with it. None for every later one.
+    /// How old the last known document was when the watch started with it. None for every later one.
     age: Option<Duration>,
     /// Reads whether a deletion is final.
     is_stored: Reading<Option<Result<bool>>>,
@@ -76,7 +76,7 @@ impl ConfigWatch {
     /// known document from its [`cache_dir`](crate::ClientConfig::cache_dir), if it is there. The next one returns the
     /// stored document, if that differs.
     ///
-    /// Waits without a time limit, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
+    /// Waits without a timeout, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
     /// get the newest document without those in between.
     ///
     /// A deletion is reported after nothing was stored for 1 second, because the Go package deletes the old document
@@ -126,7 +126,7 @@ impl ConfigWatch {
                         Update::Resync(_) | Update::Events { .. } => self.fallback.end(),
                     }
                     if let Some(stored) = self.tracker.update(update) {
-                        self.source.known.heard(stored, self.watch.snapshot_requested_at());
+                        self.source.known.record(stored, self.watch.snapshot_requested_at());
                     }
                 }
                 cached = self.fallback.cached() => {

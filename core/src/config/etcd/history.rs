@@ -1,7 +1,8 @@
 //! The recorded versions of a configuration, and rolling back to one.
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
-//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/configuration-history.md has the format.
+//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/configuration-history.md has the
+//! format.
 
 use std::sync::Arc;
 
@@ -9,8 +10,7 @@ use super::EtcdSource;
 use super::leaves::{Leaves, Stored, may_be_nested};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KvClient, Range};
 
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
@@ -40,7 +40,7 @@ impl EtcdSource {
     ///
     /// A save still takes one request after this source has loaded or saved the stored state. Otherwise it reads first,
     /// with two concurrent requests, and so does a load. Copies above 256 KiB take one more request per 256 KiB. A save
-    /// whose answer was lost cannot overwrite a later one.
+    /// whose response was lost cannot overwrite a later one.
     ///
     /// # Errors
     /// InvalidArgument for a limit outside its range.
@@ -104,7 +104,7 @@ impl EtcdSource {
     ///
     /// # Errors
     /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged.
-    /// Conflict if somebody else saves during the call. Nothing was written then. If the answer was lost,
+    /// Conflict if somebody else saves during the call. Nothing was written then. If the response was lost,
     /// [`Error::maybe_applied`] is true; before undoing again, look at the history, or the undo itself may be undone.
     ///
     /// # Cancel safety

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use super::leaves::Stored;
 use crate::cache::{CachedRange, Stamp, State};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::BootTime;
 
 /// What the clones of a source share. Does not keep the client alive.
 pub(super) struct Known {
     prefix: Arc<str>,
     newest: Mutex<Option<(Stored, Stamp)>>,
-    /// What the next start begins with if etcd does not answer.
+    /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
     /// Whether a manager decides what is kept there.
     pub(super) is_managed: bool,
@@ -33,9 +33,9 @@ impl Known {
         locked(&self.newest).as_ref().map(|(stored, _)| stored.clone())
     }
 
-    /// Remembers an answer to a request that was sent at `requested_at`, unless a newer one is known: a watch may lag behind
-    /// our own saves and loads.
-    pub(super) fn heard(&self, stored: &Stored, requested_at: BootTime) {
+    /// Remembers the response to a request that was sent at `requested_at`, unless a newer one is known: a watch may
+    /// lag behind our own saves and loads.
+    pub(super) fn record(&self, stored: &Stored, requested_at: BootTime) {
         let stamp = Stamp::new(stored.revision, requested_at);
         let before = {
             let mut newest = locked(&self.newest);
@@ -56,9 +56,9 @@ impl Known {
         }
     }
 
-    /// As [`Known::heard`], for an answer that no caller gets. A manager cannot validate it before its next start.
-    pub(super) fn heard_late(&self, stored: &Stored, requested_at: BootTime) {
-        self.heard(stored, requested_at);
+    /// As [`Known::record`], for a response that no caller gets. A manager cannot validate it before its next start.
+    pub(super) fn record_late(&self, stored: &Stored, requested_at: BootTime) {
+        self.record(stored, requested_at);
         if self.is_managed && is_readable(stored) {
             self.cache.unmanaged().keep(Stamp::new(stored.revision, requested_at), self.state(stored));
         }

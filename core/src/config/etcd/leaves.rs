@@ -10,7 +10,7 @@ use crate::config::letter_case::lower;
 use crate::config::written::Written;
 use crate::config::yaml::{self, YamlError};
 use crate::error::{Error, ErrorKind, Result, printable};
-use crate::key_value::{KeyValue, Snapshot};
+use crate::kv_client::{KeyValue, Snapshot};
 
 /// The stored values by key, without the configuration's prefix. Keys are bytes, because operators may write any key.
 pub(super) type Leaves = BTreeMap<Vec<u8>, Leaf>;
@@ -119,7 +119,7 @@ impl Stored {
     }
 }
 
-/// The lower-case dotted path that a key stands for.
+/// The lower-case dotted path of a key.
 pub(super) fn path_of(key: &[u8]) -> String {
     lower(&String::from_utf8_lossy(key))
 }

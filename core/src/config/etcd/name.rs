@@ -1,7 +1,7 @@
-//! The comment that names the keys of a value, where its key in etcd does not tell them.
+//! The comment that names the keys of a value, where its key in etcd does not show them.
 //!
-//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the text `web`. The Go package ignores the comment. A plain
-//! put by an operator removes it.
+//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The Go package ignores the comment. A
+//! plain put by an operator removes it.
 
 use std::fmt::Write;
 
@@ -17,7 +17,7 @@ pub(super) fn read(path: &str, text: &str, value: &Written) -> Option<Vec<String
     let (before, _) = text.rsplit_once(START)?;
     let name: Vec<String> = serde_json::from_str(text.get(before.len() + START.len() - 1..)?).ok()?;
     let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path && !natural(path).eq(&name);
-    // Otherwise the comment is a part of a text in quotes.
+    // Otherwise the comment is a part of a quoted string.
     (fits && yaml::read(before).is_ok_and(|parsed| parsed.value == *value)).then_some(name)
 }
 

@@ -8,8 +8,7 @@ use super::name;
 use crate::config::flatten;
 use crate::config::yaml::spell_leaf;
 use crate::keyspace::prefix_end;
-use crate::range::Range;
-use crate::txn::{Cmp, Compare, Op, Txn};
+use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 
 /// etcd's default limit for a transaction. On every path through the nested transactions it adds up the number of
 /// compares or of operations at each level, whichever is larger.
@@ -71,7 +70,7 @@ impl SavePlan {
         Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
     }
 
-    /// As [`SavePlan::replacing`], for exactly these keys and texts. Without any, the configuration is deleted. The
+    /// As [`SavePlan::replacing`], for exactly these keys and values. Without any, the configuration is deleted. The
     /// transaction also has the few `conditions` and the `other_ops` of the history.
     pub(super) fn storing(
         prefix: &str,
@@ -143,7 +142,7 @@ fn nest(mut ops: Vec<Op>, compares: usize, width: usize) -> Vec<Op> {
     }
     let top = |levels: usize| compares.max(width / levels);
     let fits = |levels: &usize| top(*levels) * capacity(width - top(*levels), levels - 1) >= ops.len();
-    // Millions of operations fit. If there are more, etcd refuses the request with an error that says so.
+    // Millions of operations fit. If there are more, etcd refuses the request with an clear error.
     let Some(levels) = (2..=width - compares).find(fits) else { return ops };
     let (groups, width_below) = (top(levels), width - top(levels));
     let group_size = ops.len().div_ceil(groups);

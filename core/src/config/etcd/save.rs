@@ -32,8 +32,8 @@ impl EtcdSource {
     ///   in case.
     /// - ResourceExhausted if the document is too large for etcd. Nothing has changed.
     ///
-    /// If the answer was lost, [`Error::maybe_applied`] is true. The request is not sent again, but etcd may still apply it
-    /// later and overwrite what others have saved by then. [`EtcdSource::save_if`] avoids that.
+    /// If the response was lost, [`Error::maybe_applied`] is true. The request is not sent again, but etcd may still
+    /// apply it later and overwrite what others have saved by then. [`EtcdSource::save_if`] avoids that.
     ///
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
@@ -117,7 +117,7 @@ impl EtcdSource {
     ///
     /// # Errors
     /// Conflict if the document has changed: load it and try again. Nothing was written. The other errors are those of
-    /// [`EtcdSource::save`]. A save whose answer was lost can only take effect if nobody else has saved in the meantime.
+    /// [`EtcdSource::save`]. A save whose response was lost can only take effect if nobody else has saved in the meantime.
     ///
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
@@ -155,7 +155,7 @@ impl EtcdSource {
         if !result.succeeded {
             return Ok(None);
         }
-        self.known.heard(&plan.saved.at(result.revision), requested_at);
+        self.known.record(&plan.saved.at(result.revision), requested_at);
         Ok(Some(result.revision))
     }
 }

@@ -50,7 +50,7 @@ impl Tracker {
         }
     }
 
-    /// Begins with the last known values, because etcd does not answer.
+    /// Starts with the last known values, because etcd does not answer.
     pub(super) fn begin(&mut self, stored: Stored) {
         self.stored = stored;
         self.consistent = true;
@@ -131,7 +131,7 @@ impl Tracker {
         self.deletion_due = Some(Deadline::after(DELETION_DELAY));
     }
 
-    /// The watch could not read the configuration. When it can again, the next report says so, even if nothing has
+    /// The watch could not read the configuration. When it can again, the next report shows that, even if nothing has
     /// changed.
     pub(super) fn refused(&mut self) {
         self.was_refused = true;

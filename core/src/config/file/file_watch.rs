@@ -47,7 +47,7 @@ pub(super) struct FileWatch {
 enum Reported {
     Document(Map),
     Nothing,
-    /// The text of an error.
+    /// The message of an error.
     Error(String),
 }
 

@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use super::{Place, links};
 
-use crate::mutex::locked;
+use crate::sync::locked;
 
 #[derive(Default)]
 pub(super) struct Notifications {

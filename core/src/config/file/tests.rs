@@ -78,7 +78,7 @@ async fn an_existing_file_keeps_its_mode_and_a_link_stays_a_link() {
 }
 
 #[tokio::test]
-async fn a_file_that_already_says_so_is_not_touched() {
+async fn a_file_with_the_same_values_is_not_touched() {
     let situation = with("# how many\nport: 1\n");
     situation.source.save(&document("port: 1")).await.unwrap();
     assert_eq!(fs::read_to_string(situation.file()).unwrap(), "# how many\nport: 1\n");
@@ -197,7 +197,7 @@ async fn an_error_names_file_line_and_column_and_no_value() {
 }
 
 #[tokio::test]
-async fn what_is_no_file_or_cannot_be_a_name_is_refused() {
+async fn a_path_that_is_not_a_file_or_an_invalid_name_is_refused() {
     let situation = nothing_there();
     fs::create_dir_all(situation.file()).unwrap();
     assert_eq!(situation.refused().await.kind(), ErrorKind::InvalidArgument);

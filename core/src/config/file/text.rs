@@ -1,7 +1,7 @@
 //! Decodes the bytes of a file to text: UTF-8, UTF-16, and some letters of old code pages.
 //!
 //! A byte-order mark determines the encoding; without one, UTF-16 is recognized by its zero bytes. A file that is then
-//! not valid UTF-8 is in an old code page, and its bytes do not tell which one. In comments this does not matter. In
+//! not valid UTF-8 is in an old code page, and its bytes do not show which one. In comments this does not matter. In
 //! values, a byte is accepted only if one reading is likely.
 
 use std::char::decode_utf16;
@@ -71,7 +71,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
         _ => return from_utf8(bytes, false),
     };
     let text = from_utf16(rest, if encoding == Utf16Le { u16::from_le_bytes } else { u16::from_be_bytes });
-    let text = text.ok_or_else(|| at_start("the file begins as UTF-16 and is not: save it as UTF-8"))?;
+    let text = text.ok_or_else(|| at_start("the file starts like UTF-16 but is not valid UTF-16: save it as UTF-8"))?;
     Ok(FileText { text, encoding, has_byte_order_mark: rest.len() < bytes.len(), unreadable: Vec::new() })
 }
 

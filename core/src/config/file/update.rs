@@ -14,11 +14,11 @@ use crate::config::written::WrittenMap;
 use crate::config::yaml;
 use crate::error::{Error, ErrorKind, Result};
 
-/// How often a file is changed anew if others keep saving it.
+/// How often a file is changed again if others keep saving it.
 const MAX_TRIES: usize = 100;
 
 /// How long a file that had values may be missing or empty, because somebody may be writing it.
-const BEING_WRITTEN: Duration = Duration::from_secs(1);
+const WRITE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 impl Place {
     /// Makes this the document of the file. Replaces a file that cannot be read.
@@ -47,7 +47,7 @@ impl Place {
     pub(super) fn edit(&self, edit: &Edit) -> Result<Document> {
         let had_values = edit.known.as_ref().is_some_and(|known| !known.is_empty());
         if had_values && self.existing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
-            std::thread::sleep(BEING_WRITTEN);
+            std::thread::sleep(WRITE_GRACE_PERIOD);
         }
         self.update(None, |stored| edit.changes(stored?))
     }
@@ -79,7 +79,7 @@ impl Place {
             let edited = written.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
             let content = edited.unwrap_or_else(|| {
                 if written.is_some() {
-                    tracing::warn!(file = self.shown, "the file was written anew, without its comments");
+                    tracing::warn!(file = self.shown, "the file was rewritten without its comments");
                 }
                 yaml::spell_document(&wanted).into_bytes()
             });

@@ -38,7 +38,7 @@ pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<Str
     root
 }
 
-/// What the names of some leaves tell about others.
+/// What the names of some leaves imply for others.
 #[derive(Default)]
 struct Names {
     /// The keys of each map that contains a leaf with a name, by its path.

@@ -15,7 +15,7 @@ fn read_unnamed(leaves: impl IntoIterator<Item = (String, Value)>) -> Map {
     unflatten(leaves.into_iter().map(|(path, value)| (path, None, (&value).into()))).values()
 }
 
-/// Documents with few different keys, some of which begin with others.
+/// Documents with few different keys, some of which start with others.
 fn any_names() -> impl Strategy<Value = Map> {
     let key = "[aB]{1,2}(\\.[aB]{0,1}){0,2}";
     let leaf = prop_oneof![(0..3i64).prop_map(Value::from), Just(Value::Null), Just(Map::new().into())];
@@ -26,7 +26,7 @@ fn any_names() -> impl Strategy<Value = Map> {
 
 proptest! {
     #[test]
-    fn a_document_comes_back_from_its_leaves_or_is_refused(root in prop_oneof![any_document(), any_names()]) {
+    fn a_document_round_trips_through_its_leaves_or_is_refused(root in prop_oneof![any_document(), any_names()]) {
         if let Ok(leaves) = flatten("test", &root, None) {
             prop_assert_eq!(read(&leaves), root);
         }
@@ -66,7 +66,7 @@ fn lower_case_is_that_of_go() {
 }
 
 #[test]
-fn leaves_lie_under_lower_case_dotted_paths() {
+fn leaves_are_stored_under_lower_case_dotted_paths() {
     let root = map([
         ("Server", map([("Port", 80.into()), ("TLS", Map::new().into())]).into()),
         ("hosts", vec![Value::from(map([("Name", "a".into())]))].into()),
@@ -110,7 +110,7 @@ fn an_empty_document_is_one_leaf() {
 }
 
 #[test]
-fn what_would_not_come_back_is_refused_by_name() {
+fn what_would_not_round_trip_is_refused_by_name() {
     let twice = refused(map([("m", map([("Port", 1.into()), ("port", 2.into())]).into())]));
     assert!(twice.contains("\"m.port\" and \"m.Port\" would be one key in etcd, \"m.port\""), "{twice}");
     let dotted = refused(map([("a.b", 1.into()), ("a", map([("b", 2.into())]).into())]));

@@ -105,11 +105,11 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let Self { shared, mut generation, document: merged, base, mut revisions, edit, replaces, .. } = self;
         let saving = match &edit {
             Some(edit) => {
-                if let Some(path) = edit.comes_back(document.nested()) {
+                if let Some(path) = edit.restored_default(document.nested()) {
                     let why = format!("{path:?} has a default, which would apply again: it cannot be left out");
                     return Err(Error::invalid(WRITE, "document", why));
                 }
-                let saving = shared.begin_saving().await;
+                let saving = shared.lock_for_saving().await;
                 let saved = shared.save(edit).await.map_err(|error| error.with_op(WRITE))?;
                 let mut layers = shared.layers();
                 if layers.epoch() != generation.epoch {
@@ -136,8 +136,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         Ok(())
     }
 
-    /// [Refuses](Candidate::refuse) the configuration, and returns the one that the program has accepted before its restart,
-    /// which the caller must decide on too.
+    /// [Refuses](Candidate::refuse) the configuration, and returns the one that the program has accepted before its
+    /// restart, which the caller must decide on too.
     ///
     /// # Errors
     /// That of the refusal if there is none, or if it may not be used.
@@ -210,7 +210,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     }
 }
 
-/// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has converted it.
+/// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has
+/// converted it.
 fn warn<V: Clone>(shared: &SharedState<V>, merged: &WrittenMap, accepted: &Map) {
     let settings = shared.settings();
     let mut warnings = settings.mismatches(merged).tolerated;

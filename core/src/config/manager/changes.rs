@@ -27,7 +27,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
         Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.in_force() }
     }
 
-    /// Waits for the next change, without limit. Returns None after a reset.
+    /// Waits for the next change, without a timeout. Returns None after a reset.
     ///
     /// # Cancel safety
     /// Safe.

@@ -29,7 +29,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// by then.
 const MAX_RECONNECT_TIME: Duration = Duration::from_secs(3);
 
-const WATCHED_ALL_THE_SAME: &str =
+const STILL_WATCHED: &str =
     "the configuration is watched and will apply when it can be read; to wait for that, call start_watch again";
 
 /// Manages one configuration. `V` is the caller's type for it. Clones share one manager.
@@ -145,7 +145,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         Candidate::read(&self.0, self.0.last_accepted().await)
     }
 
-    /// As [`Engine::read`], before a watch begins. If the base cannot be reached, tries again until it can, or returns a
+    /// As [`Engine::read`], before a watch starts. If the base cannot be reached, tries again until it can, or returns a
     /// retryable error if `waits` is false. The watch is useful also after that error.
     ///
     /// # Errors
@@ -158,7 +158,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                     tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;
                 }
-                Err(error) if error.is_retryable() => return Err(error.with_addition(WATCHED_ALL_THE_SAME)),
+                Err(error) if error.is_retryable() => return Err(error.with_addition(STILL_WATCHED)),
                 read => return read,
             }
         }
@@ -172,8 +172,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     ///
     /// # Errors
     /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that cannot
-    /// be stored, that omits values that the defaults have, or that changes a list in a way that would lose stored values or
-    /// store those of another layer. Those of loading the base.
+    /// be stored, that omits values that the defaults have, or that changes a list in a way that would lose stored
+    /// values or store those of another layer. Those of loading the base.
     ///
     /// # Cancel safety
     /// Safe.
@@ -236,7 +236,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Errors
     /// Unsupported when no source can be watched; Closed when the client of a source was closed.
     pub fn watch(&self) -> Result<Watch<V>> {
-        Watch::begin(&self.0)
+        Watch::start(&self.0)
     }
 
     /// The changes of the configuration in force, from now on.

@@ -33,8 +33,8 @@ impl Environment {
         self.variables.push((fold(&path.join(".")), name.to_owned()));
     }
 
-    /// The variables whose values a text complains about. It begins with the path of a value, and may name others after a
-    /// semicolon: `server.port: expected u16, found text; mode: …`.
+    /// The variables whose values an error message refers to. It starts with the path of a value, and may name others
+    /// after a semicolon: `server.port: expected u16, found a string; mode: …`.
     pub(super) fn named_in(&self, why: &str) -> Vec<&str> {
         let paths: Vec<String> = why.split("; ").filter_map(|part| Some(fold(part.split_once(": ")?.0))).collect();
         let below = |path: &str, above: &str| {
@@ -59,7 +59,7 @@ pub(super) fn read(prefix: &str, defaults: &Map, look_up: &dyn Fn(&str) -> Optio
     Ok(Environment { values, variables: reader.variables })
 }
 
-/// The names from `set` that begin like the variables of this configuration, but belong to no value of `defaults`.
+/// The names from `set` that start like the variables of this configuration, but belong to no value of `defaults`.
 pub(super) fn unknown(prefix: &str, defaults: &Map, set: impl Iterator<Item = String>) -> Vec<String> {
     let known = RefCell::new(BTreeSet::new());
     let look_up = |name: &str| {
@@ -81,7 +81,7 @@ pub(super) fn name_of(prefix: &str, path: &[String]) -> String {
     start(prefix) + &path.join("_").replace(['.', '-'], "_").to_uppercase()
 }
 
-/// How the names of all variables begin. Many libraries want the underscore in the prefix, so it is accepted there.
+/// How the names of all variables start. Many libraries want the underscore in the prefix, so it is accepted there.
 fn start(prefix: &str) -> String {
     let prefix = prefix.replace('-', "_").to_uppercase();
     if prefix.is_empty() || prefix.ends_with('_') { prefix } else { prefix + "_" }
@@ -155,7 +155,7 @@ pub(super) fn in_words(key: &str) -> String {
     name
 }
 
-/// Converts text to the type of the default. A null default does not determine a type, so the text is kept; it can be
+/// Converts a string to the type of the default. A null default does not determine a type, so the string is kept; it can be
 /// converted to any type later.
 pub(super) fn parse(text: &str, default: &Value) -> Result<Written, &'static str> {
     let node = Node::from(text);
@@ -163,7 +163,7 @@ pub(super) fn parse(text: &str, default: &Value) -> Result<Written, &'static str
         Value::Bool(_) => bool::deserialize(node).map(Value::from).map_err(|_| "must be true or false")?,
         Value::Int(_) | Value::Uint(_) => {
             let whole = i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from));
-            whole.map_err(|_| "must be a whole number")?
+            whole.map_err(|_| "must be an integer")?
         }
         Value::Float(_) => f64::deserialize(node).map(Value::from).map_err(|_| "must be a number")?,
         Value::Text(_) => text.into(),

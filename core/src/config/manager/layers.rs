@@ -13,7 +13,7 @@ use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::BootTime;
 
-/// Tells which of two configurations is newer.
+/// Determines which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Generation {
     /// Incremented by each reset. Results of operations that started before a reset are ignored.
@@ -75,7 +75,7 @@ impl Layers {
         &self.sources
     }
 
-    /// Begins a watch, which lasts while `alive` does.
+    /// Starts a watch, which lasts while `alive` does.
     pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, watch: &dyn SourceWatch) {
         self.sources[source].set_watch(alive, watch);
     }

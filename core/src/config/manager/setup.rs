@@ -142,7 +142,7 @@ impl Settings {
     /// Gives values the kind of their default where they can have it, unless the caller has types of its own.
     pub(super) fn conform(&self, document: &mut WrittenMap) {
         if !self.is_typed {
-            document.expect_texts_of(self.defaults.nested());
+            document.expect_strings_of(self.defaults.nested());
         }
         if self.strict {
             kinds::convert(document, self.defaults.nested());

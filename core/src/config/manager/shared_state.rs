@@ -10,7 +10,7 @@ use super::setup::Settings;
 use crate::config::document::Document;
 use crate::config::value::Map;
 use crate::config::written::WrittenMap;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// The names of the operations in errors.
 pub(super) const READ: &str = "config.read";
@@ -83,7 +83,7 @@ impl<V: Clone> SharedState<V> {
     }
 
     /// Waits until no other document is being saved.
-    pub(super) async fn begin_saving(&self) -> tokio::sync::MutexGuard<'_, ()> {
+    pub(super) async fn lock_for_saving(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.saving.lock().await
     }
 

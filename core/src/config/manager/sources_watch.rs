@@ -25,7 +25,7 @@ pub struct Watch<V> {
     sources: Vec<(usize, Box<dyn SourceWatch>)>,
     /// The version of each source's document after the last report.
     versions: Vec<u64>,
-    /// Tells the engine that its sources are watched.
+    /// Shows the engine that its sources are watched.
     alive: Arc<()>,
     /// The document that was offered last, and the generation that was in force then. The same document is not offered
     /// twice.
@@ -33,7 +33,7 @@ pub struct Watch<V> {
 }
 
 impl<V: Clone + Send + Sync + 'static> Watch<V> {
-    pub(super) fn begin(shared: &Arc<SharedState<V>>) -> Result<Self> {
+    pub(super) fn start(shared: &Arc<SharedState<V>>) -> Result<Self> {
         let mut sources = Vec::new();
         for (at, source) in shared.settings().sources.iter().enumerate() {
             match source.watch() {
@@ -59,12 +59,13 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         Ok(Self { shared: Arc::clone(shared), epoch, updates, sources, versions, alive, offered: None })
     }
 
-    /// Waits for the next configuration that differs from the one in force, without limit.
+    /// Waits for the next configuration that differs from the one in force, without a timeout.
     ///
     /// # Errors
     /// Closed after a reset, or when all sources were closed; the watch has ended. Any other error of a source, and
-    /// the refusal of a value that does not fit its default, is returned once; the source's last document remains valid, and the next call continues the watch. If only one of
-    /// several sources was closed, no error is returned; [`Engine::last_error`] reports it.
+    /// the refusal of a value that does not fit its default, is returned once; the source's last document remains
+    /// valid, and the next call continues the watch. If only one of several sources was closed, no error is returned;
+    /// [`Engine::last_error`] reports it.
     ///
     /// # Cancel safety
     /// Safe: no change is lost.
@@ -89,7 +90,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                 _ = self.updates.changed() => continue,
             };
             let (source, _) = self.sources[which];
-            // If the base could not be read before, nobody has saved the defaults yet.
+            // If the base could not be read before, the defaults were not saved yet.
             if source == 0 && matches!(&change, Ok(change) if change.document.is_none()) && !self.shared.has_base() {
                 self.shared.load(0, MissingBase::SaveDefaults).await?;
                 continue;
@@ -101,8 +102,8 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                 }
                 let version = std::mem::replace(&mut self.versions[source], layers.sources()[source].version());
                 if version != self.versions[source] && matches!(&change, Ok(change) if change.revision == 0) {
-                    // The source was loaded or saved meanwhile, and without revisions nobody knows which document is
-                    // newer. A new watch begins with the newest one.
+                    // The source was loaded or saved meanwhile, and without revisions it is unknown which document is
+                    // newer. A new watch starts with the newest one.
                     let watch = self.shared.settings().sources[source].watch()?;
                     layers.watched(source, &self.alive, watch.as_ref());
                     self.sources[which].1 = watch;

@@ -13,10 +13,10 @@ use crate::error::{Error, ErrorKind, Result};
 
 /// How long to wait before loading again if nothing is stored. A Go program saves to etcd by deleting all keys in one
 /// request and writing the new ones in the next.
-const BEING_SAVED: Duration = Duration::from_secs(1);
+const SAVE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 /// The same for an overlay. It can be shorter: if the save takes longer, the overlay is only missing until the next
 /// read, or until the watch reports it.
-const OVERLAY_BEING_SAVED: Duration = Duration::from_millis(100);
+const OVERLAY_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How often a save is tried if other clients keep saving at the same time.
 const MAX_SAVES: usize = 100;
@@ -69,7 +69,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             let loaded = match source {
                 0 if missing_base == MissingBase::SaveDefaults => self.base_or_defaults().await,
                 0 => self.stored_base().await,
-                overlay => self.stored(overlay, OVERLAY_BEING_SAVED).await,
+                overlay => self.stored(overlay, OVERLAY_SAVE_GRACE_PERIOD).await,
             };
             let mut layers = self.layers();
             if layers.epoch() != epoch {
@@ -104,12 +104,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     async fn stored_base(&self) -> Result<Option<Document>> {
         // A program that starts without a file need not wait for one.
         let may_be_missing = self.settings().is_file && !self.has_values(0);
-        self.stored(0, if may_be_missing { Duration::ZERO } else { BEING_SAVED }).await
+        self.stored(0, if may_be_missing { Duration::ZERO } else { SAVE_GRACE_PERIOD }).await
     }
 
-    /// Loads the document of a source. If its values are gone, waits for `being_saved` and loads it again: they may
-    /// just be written anew. Many programs delete or truncate a file first.
-    async fn stored(&self, source: usize, being_saved: Duration) -> Result<Option<Document>> {
+    /// Loads the document of a source. If its values are gone, waits for `grace_period` and loads it again: they may
+    /// just be rewritten. Many programs delete or truncate a file first.
+    async fn stored(&self, source: usize, grace_period: Duration) -> Result<Option<Document>> {
         let had_values = self.has_values(source);
         let load = async || match self.settings().sources[source].load().await {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -117,10 +117,10 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         };
         let stored = load().await?;
         let is_gone = stored.as_ref().is_none_or(|document| had_values && document.nested().is_empty());
-        if !is_gone || being_saved.is_zero() {
+        if !is_gone || grace_period.is_zero() {
             return Ok(stored);
         }
-        tokio::time::sleep(being_saved).await;
+        tokio::time::sleep(grace_period).await;
         load().await
     }
 
@@ -147,7 +147,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             }
             Err(error) if error.kind() == ErrorKind::Conflict => self.stored_base().await,
             Err(error) => {
-                tracing::warn!(%error, name = self.settings().name, "the defaults could not be saved; they apply all the same");
+                tracing::warn!(%error, name = self.settings().name, "the defaults could not be saved; they apply anyway");
                 Ok(None)
             }
         }

@@ -16,7 +16,7 @@ use super::sources_watch::Watch;
 use super::typed_value::{self, Typing};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::Backoff;
 
 /// How long to wait before an update that was in conflict is tried again.
@@ -196,7 +196,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
 /// Returns the message of the handler's panic, if there is one.
 fn call(handler: impl FnOnce()) -> Option<String> {
     let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
-    tracing::error!("a handler of the configuration panicked; the others are called all the same");
+    tracing::error!("a handler of the configuration panicked; the others are still called");
     let message = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
     Some(message.unwrap_or("no message").to_owned())
 }

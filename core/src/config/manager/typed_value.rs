@@ -12,7 +12,7 @@ use crate::config::written::{Written, WrittenMap};
 
 /// What is known about a configuration besides its type.
 pub(super) struct Typing<'a> {
-    /// The defaults, which tell where serde expects a text.
+    /// The defaults, which show where serde expects a string.
     pub(super) defaults: &'a Map,
     /// The untagged enums in the defaults.
     pub(super) untagged: &'a [Path],
@@ -28,7 +28,7 @@ pub(super) fn read<T>(merged: &WrittenMap, typing: &Typing<'_>) -> Result<T, Mis
 where
     T: Serialize + DeserializeOwned,
 {
-    let mut best = read_texts(merged, typing.defaults);
+    let mut best = read_with_strings(merged, typing.defaults);
     let Some(given) = typing.without_defaults else { return best };
     let (mut merged, mut given) = (Written::Map(merged.clone()), Written::Map(given.clone()));
     for path in typing.untagged {
@@ -40,7 +40,7 @@ where
         }
         let before = std::mem::replace(place, Written::Map(given.clone()));
         let Written::Map(root) = &merged else { return best };
-        let other = read_texts(root, typing.defaults);
+        let other = read_with_strings(root, typing.defaults);
         if used(&other, path, given) > used(&best, path, given) {
             best = other;
         } else if let Some(place) = value_at(&mut merged, path) {
@@ -58,11 +58,11 @@ fn used<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &Writt
     Some(given.entries.keys().filter(|key| names.contains(&fold(key))).count())
 }
 
-fn read_texts<T: DeserializeOwned>(merged: &WrittenMap, defaults: &Map) -> Result<T, Mismatch> {
+fn read_with_strings<T: DeserializeOwned>(merged: &WrittenMap, defaults: &Map) -> Result<T, Mismatch> {
     T::deserialize(Node::from(merged)).or_else(|error| {
-        // Inside `#[serde(flatten)]` and similar types, serde does not tell where it expects a text. The defaults do.
+        // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults do.
         let mut texts = merged.clone();
-        texts.expect_texts_of(defaults);
+        texts.expect_strings_of(defaults);
         T::deserialize(Node::from(&texts)).map_err(|_| error)
     })
 }

@@ -62,13 +62,13 @@ fn a_value_in_a_structure_stays_as_it_is() {
 }
 
 #[test]
-fn keys_that_are_no_text_become_text() {
+fn other_keys_become_strings() {
     assert_eq!(json(HashMap::from([(80, true)])), r#"{"80":true}"#);
     assert_eq!(json(HashMap::from([(true, 1)])), r#"{"true":1}"#);
 }
 
 #[test]
-fn what_is_no_document_is_refused() {
+fn a_value_that_is_not_a_map_is_refused() {
     let refused = |error: crate::error::Error| {
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
         error.to_string()

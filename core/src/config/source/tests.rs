@@ -18,7 +18,7 @@ impl Source for LoadsOnly {
 }
 
 #[tokio::test]
-async fn a_source_that_only_loads_says_what_it_cannot_do() {
+async fn a_source_that_only_loads_refuses_saving_and_watching() {
     let source: Box<dyn Source> = Box::new(LoadsOnly);
     let document = source.load().await.unwrap();
     let watch = source.watch().map(|_: Box<dyn SourceWatch>| ());

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// Any text, including texts that a reader could take for another type.
+/// Any string, including strings that a reader could take for another type.
 pub(crate) fn any_text() -> impl Strategy<Value = String> {
     let special = ["yes", "No", "null", "~", "<<", "", "1e3", ".inf", "0x1f", "010", "- a", "a: b", "$float", "inf"];
     prop_oneof![

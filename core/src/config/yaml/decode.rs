@@ -9,7 +9,7 @@ use crate::config::flatten::MAX_DEPTH;
 use crate::config::value::Value;
 use crate::config::written::{Entries, Written};
 
-/// How many values aliases may add. yaml.v2 has a similar limit. Long texts count as several values.
+/// How many values aliases may add. yaml.v2 has a similar limit. Long strings count as several values.
 const MAX_ALIASED: usize = 400_000;
 /// How many maps with a repeated key are reported.
 const MAX_REPEATED_KEYS: usize = 10;
@@ -23,7 +23,7 @@ pub(crate) struct Parsed {
 
 /// Returns the value of the first document in a text, as yaml.v2 reads it. A text without a document is null.
 ///
-/// Keys that are not text are converted to the text that was written: `true`, `1`, `1.5`, `null`.
+/// Keys that are not strings are converted to the string that was written: `true`, `1`, `1.5`, `null`.
 #[cfg(test)]
 pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
     read(text).map(|parsed| parsed.value.value())

@@ -1,4 +1,4 @@
-//! Refuses what YAML 1.2 accepts but yaml.v2 refuses or reads differently. Such texts are never read with another
+//! Refuses what YAML 1.2 accepts but yaml.v2 refuses or reads differently. Such files are never read with another
 //! meaning.
 
 use granit_parser::{Marker, ScalarStyle, Span, StructureStyle};
@@ -24,13 +24,13 @@ pub(super) fn check_scalar(
             Err("a blank is missing after ':'")
         }
         ScalarStyle::Plain if collection == Some(StructureStyle::Flow) && written.starts_with(['?', ':']) => {
-            Err("text in brackets that begins with '?' or ':' needs quotes")
+            Err("a string in brackets that starts with '?' or ':' needs quotes")
         }
         // yaml.v2 would read a block without an indent as empty, and ignore its lines.
         ScalarStyle::Literal | ScalarStyle::Folded
             if collection.is_none() && span.start.col() == 0 && value.contains(|c| c != '\n') =>
         {
-            Err("the lines of a block text must be indented")
+            Err("the lines of a block scalar must be indented")
         }
         _ => Ok(()),
     }

@@ -18,7 +18,7 @@ use crate::config::change::{self, Change};
 use crate::config::value::{Map, Value};
 
 /// How often a text is edited. Once is enough, unless a change has an effect elsewhere: on the aliases of a value, or
-/// on a text at the end of the file.
+/// on a string at the end of the file.
 const MAX_PASSES: usize = 4;
 
 /// Returns the text with changes of its document. New entries are added at the end of their map. No comment is removed,
@@ -26,13 +26,13 @@ const MAX_PASSES: usize = 4;
 ///
 /// Returns None if the text cannot be changed in this way.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Option<String> {
-    // These line breaks cannot be told from those that replace them for the parser.
+    // These line breaks cannot be distinguished from those that replace them for the parser.
     if text.contains('\u{85}') || text.replace("\r\n", "").contains('\r') {
         return None;
     }
     let mut new = document(&Tree::read(text, MAX_NODES).ok()?)?;
     change::apply(&mut new, changes);
-    // A text may be read as longer or shorter than it was written, for example if a comment follows it. In quotes, it is
+    // A string may be read as longer or shorter than it was written, for example if a comment follows it. In quotes, it is
     // not.
     [true, false].into_iter().find_map(|is_free| edit(text, &new, is_free))
 }

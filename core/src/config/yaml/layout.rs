@@ -1,4 +1,4 @@
-//! Writes values as blocks, for people: one entry or item per line, and texts of several lines as such.
+//! Writes values as blocks, for people: one entry or item per line, and multi-line strings as such.
 
 use super::resolve;
 use super::text::{self, Lines};
@@ -12,7 +12,7 @@ pub(super) struct Layout {
     pub(super) step: usize,
     /// The same for the `-` of a list. None: a list of simple values is written in brackets.
     pub(super) list: Option<usize>,
-    /// Whether a text may be written as a block (`|`), and without quotes where the one before had none.
+    /// Whether a string may be written as a block (`|`), and without quotes where the one before had none.
     pub(super) is_free: bool,
 }
 
@@ -103,7 +103,7 @@ impl Layout {
         !items.is_empty() && (self.list.is_some() || items.iter().any(is_large))
     }
 
-    /// Writes a text on one line, in the quotes of the value `like` before it.
+    /// Writes a string on one line, in the quotes of the value `like` before it.
     pub(super) fn text(&self, value: &str, like: &str, in_brackets: bool) -> String {
         match like.chars().next() {
             _ if !self.is_free => quoted(value),
@@ -118,7 +118,7 @@ impl Layout {
         }
     }
 
-    /// Writes a text as lines, if the one before, `like`, is a block text.
+    /// Writes a string as lines, if the one before, `like`, is a block scalar.
     pub(super) fn block_text(&self, value: &str, like: &str) -> Option<Lines> {
         let folded = || text::folded(value, like);
         match like.chars().next()? {
@@ -130,12 +130,12 @@ impl Layout {
     }
 }
 
-/// Puts the first entry behind the `-` before it.
+/// Puts the first entry after the `-` before it.
 fn join(out: &mut String, newline: usize, column: usize) {
     out.replace_range(newline..newline + 1 + column, " ");
 }
 
-/// Whether a text needs no quotes in any dialect of YAML.
+/// Whether a string needs no quotes in any dialect of YAML.
 fn is_plain(value: &str, in_brackets: bool) -> bool {
     let looks_like_number = value.starts_with(|c: char| c.is_ascii_digit() || matches!(c, '+' | '.'))
         && value.chars().all(|c| c.is_ascii_digit() || " .,:_+-abcdefoxABCDEFOXTZ".contains(c));

@@ -31,9 +31,9 @@ pub(super) struct Tree<'a> {
 pub(super) struct Node {
     line: usize,
     pub(super) column: usize,
-    /// The byte position of the value, without its anchor, its tag or the `|` of a block text.
+    /// The byte position of the value, without its anchor, its tag or the `|` of a block scalar.
     pub(super) start: usize,
-    /// The position after its last character that is not blank; for a block text that keeps the blank lines behind it
+    /// The position after its last character that is not blank; for a block scalar that keeps the blank lines after it
     /// (`|+`), the last line break.
     pub(super) end: usize,
     /// Whether it is a collection in brackets.
@@ -204,7 +204,7 @@ impl Reader<'_> {
             Event::Scalar(text, ScalarStyle::Literal | ScalarStyle::Folded, ..) if text.is_empty() => {
                 (trimmed(start), trimmed(start))
             }
-            // Only a text that keeps the blank lines behind it ends in several line breaks.
+            // Only a block scalar that keeps the blank lines after it ends in several line breaks.
             Event::Scalar(text, ScalarStyle::Literal | ScalarStyle::Folded, ..)
                 if text.ends_with("\n\n") || text.as_ref() == "\n" =>
             {
@@ -242,7 +242,7 @@ impl Reader<'_> {
         };
         Ok(Kind::Scalar(match value {
             // In `{x: 1, y: 2}`, `y` is a boolean. As a key it stays the text that was written, as yaml.v2 does it in
-            // maps with text keys.
+            // maps with string keys.
             Value::Bool(_) | Value::Int(_) | Value::Uint(_) | Value::Float(_) if as_key => text.as_ref().into(),
             value => value,
         }))

@@ -43,7 +43,7 @@ fn binary(text: &str) -> Result<Value, &'static str> {
     let config = GeneralPurposeConfig::new().with_decode_allow_trailing_bits(true);
     let bytes = GeneralPurpose::new(&STANDARD, config).decode(text.replace(['\r', '\n'], ""));
     let text = String::from_utf8(bytes.map_err(|_| "this !!binary is no base64")?);
-    text.map(Value::Text).map_err(|_| "this !!binary holds bytes that are no UTF-8 text")
+    text.map(Value::Text).map_err(|_| "this !!binary is not valid UTF-8")
 }
 
 fn number(text: &str) -> Option<Value> {
@@ -57,7 +57,7 @@ fn number(text: &str) -> Option<Value> {
     }
 }
 
-/// Reads a whole number as Go's `strconv.ParseInt` and `ParseUint` do with base 0: the prefix determines the base.
+/// Reads an integer as Go's `strconv.ParseInt` and `ParseUint` do with base 0: the prefix determines the base.
 fn whole(text: &str) -> Option<Value> {
     let (sign, digits) = match text.as_bytes().first()? {
         b'-' => ("-", &text[1..]),
@@ -94,7 +94,7 @@ fn without_underscores(text: &str) -> Option<Cow<'_, str>> {
     marks.all(|(at, _)| digit(bytes.get(at - 1)) && digit(bytes.get(at + 1))).then(|| Cow::Owned(text.replace('_', "")))
 }
 
-/// `[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?`; a number out of range stays text.
+/// `[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?`; a number out of range stays a string.
 fn float(text: &str) -> Option<Value> {
     let only_these = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
     let value = if only_these { text.parse::<f64>().ok()? } else { return None };

@@ -2,7 +2,7 @@
 //!
 //! NEL is treated as an ordinary line break. A separator stays part of a value where a line feed would be folded into a
 //! space. Go writes separators unescaped, followed by an indented line. So before parsing, each separator is replaced
-//! by a space, a mark and a line feed, and afterwards the marks in scalars are replaced by separators again. Texts in
+//! by a space, a mark and a line feed, and afterwards the marks in scalars are replaced by separators again. Strings in
 //! which that would be ambiguous are refused.
 
 use std::borrow::Cow;
@@ -50,7 +50,7 @@ impl Separators {
             return Ok(Cow::Borrowed(scalar));
         }
         if style == ScalarStyle::Folded {
-            return Err("a line or paragraph separator in a folded text");
+            return Err("a line or paragraph separator in a folded scalar");
         }
         let literal = style == ScalarStyle::Literal;
         let mut out = String::new();
@@ -73,11 +73,11 @@ impl Separators {
                 return Err("a line or paragraph separator on an empty line");
             }
             if style == ScalarStyle::Plain && out.is_empty() {
-                return Err("a line or paragraph separator where a value begins");
+                return Err("a line or paragraph separator where a value starts");
             }
-            // The line feed was added by `hide`. The parser has folded it into a space, except in a literal text.
+            // The line feed was added by `hide`. The parser has folded it into a space, except in a literal scalar.
             let folded = after.strip_prefix(if literal { '\n' } else { ' ' });
-            // A plain or stripped text does not include its last line break.
+            // A plain or stripped scalar does not include its last line break.
             if !after.is_empty() {
                 out.push(separator);
             }

@@ -65,14 +65,14 @@ fn every_text_is_read_as_yaml_v2_reads_it() {
 
 proptest! {
     #[test]
-    fn a_leaf_comes_back_from_its_line(value in any_value()) {
+    fn a_leaf_round_trips_through_its_line(value in any_value()) {
         let line = write_leaf(&value);
         prop_assert!(!line.contains('\n'));
         prop_assert_eq!(parse(&line), Ok(value), "{}", line);
     }
 
     #[test]
-    fn a_document_comes_back_from_its_file(root in any_document()) {
+    fn a_document_round_trips_through_its_file(root in any_document()) {
         let file = write_document(&root);
         prop_assert!(file.ends_with('\n'));
         prop_assert_eq!(parse(&file), Ok(Value::Map(root)), "{}", file);
@@ -157,7 +157,7 @@ fn an_error_names_the_place_and_no_value() {
 }
 
 #[test]
-fn hostile_texts_are_refused() {
+fn hostile_inputs_are_refused() {
     let what = |text: &str| parse(text).unwrap_err().what;
     for nested in ["[".repeat(10 << 20), "{".repeat(1 << 20), "- ".repeat(1 << 20), "? ".repeat(1 << 20)] {
         assert!(["recursion limit exceeded", "nested too deeply"].contains(&what(&nested).as_str()));

@@ -1,9 +1,9 @@
-//! Writes texts of several lines as blocks: literal (`|`) or folded (`>`).
+//! Writes multi-line strings as blocks: literal (`|`) or folded (`>`).
 
-/// Up to this length, the lines of a folded text are compared. In a longer one, all paragraphs become single lines.
+/// Up to this length, the lines of a folded scalar are compared. In a longer one, all paragraphs become single lines.
 const MAX_COMPARED: usize = 32 << 10;
 
-/// A block text without its place in a file.
+/// A block scalar without its place in a file.
 pub(super) struct Lines {
     /// `|` or `>`, and what follows it.
     pub(super) header: String,
@@ -25,7 +25,7 @@ impl Lines {
     }
 }
 
-/// Whether every reader of YAML accepts all characters of a text without an escape.
+/// Whether every reader of YAML accepts all characters of a string without an escape.
 pub(super) fn is_printable(text: &str) -> bool {
     text.chars().all(|c| match c {
         '\n' | '\t' => true,
@@ -34,16 +34,16 @@ pub(super) fn is_printable(text: &str) -> bool {
     })
 }
 
-/// Writes a text as it is, `step` columns to the right of its key. None if that is impossible.
+/// Writes a string as it is, `step` columns to the right of its key. None if that is impossible.
 pub(super) fn literal(text: &str, step: usize) -> Option<Lines> {
     let (content, chomping) = chomped(text)?;
-    // The indent of the first line must be told, if it is not the first character that is no blank.
+    // The indent of the first line must be specified, if it is not the first character that is no blank.
     let indent =
         if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
     Some(Lines { header: format!("|{indent}{chomping}"), lines: content.split('\n').map(str::to_owned).collect() })
 }
 
-/// The text without its last line break, and the sign for the line breaks at its end.
+/// The string without its last line break, and the sign for the line breaks at its end.
 fn chomped(text: &str) -> Option<(&str, &'static str)> {
     let content = text.trim_end_matches('\n');
     if content.is_empty() || !is_printable(text) {
@@ -56,7 +56,7 @@ fn chomped(text: &str) -> Option<(&str, &'static str)> {
     })
 }
 
-/// Writes a text in which a line break of the file is a blank. Keeps the lines of `before`, the content of the file,
+/// Writes a string in which a line break of the file is a blank. Keeps the lines of `before`, the content of the file,
 /// that have not changed. None if that is impossible.
 pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
     let (content, chomping) = chomped(text)?;
@@ -67,7 +67,7 @@ pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
     let before: Vec<&str> = before.filter(|_| text.len() <= MAX_COMPARED).take(1000).collect();
     let mut lines: Vec<String> = Vec::new();
     for paragraph in content.split('\n') {
-        // Without an empty line between them, two lines in the file are one in the text.
+        // Without an empty line between them, two lines in the file are one in the string.
         if paragraph.is_empty() || lines.iter().any(|line| !line.is_empty()) {
             lines.push(String::new());
         }
@@ -80,7 +80,7 @@ pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
 
 /// The lines of a paragraph: those at its start and its end that `before` has, and the rest on one line.
 fn refolded<'a>(paragraph: &'a str, before: &[&str]) -> Vec<String> {
-    // A line of the file neither begins nor ends with a blank of the text.
+    // A line of the file neither starts nor ends with a space of the string.
     let is_line = |rest: &&str| !rest.is_empty() && !rest.starts_with([' ', '\t']) && !rest.ends_with([' ', '\t']);
     let (mut rest, mut first, mut last) = (paragraph, Vec::new(), Vec::new());
     let below = |rest: &'a str, line: &str| rest.strip_prefix(line)?.strip_prefix(' ').filter(is_line);

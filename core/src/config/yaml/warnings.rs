@@ -29,7 +29,7 @@ pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
     let name = tag.suffix_in_namespace("tag:yaml.org,2002:");
     let is_known = name.is_some_and(|name| KNOWN_TAGS.contains(&name.as_ref()));
     let place = span.tag_start().unwrap_or(span.start);
-    // A single `!` says that the value is a text.
+    // A single `!` says that the value is a string.
     let is_text = span.tag_span().is_some_and(|tag| tag.end.index() == tag.start.index() + 1);
     (!is_known && !is_text).then(|| YamlError {
         line: place.line(),
@@ -54,6 +54,6 @@ pub(super) fn second_document<'a>(
     {
         return None;
     }
-    let what = "a second document begins here and is ignored: if this line belongs to a value, put the value in quotes";
+    let what = "a second document starts here and is ignored: if this line belongs to a value, put the value in quotes";
     Some(YamlError { line: place.line(), column: place.col() + 1, what: what.to_owned() })
 }

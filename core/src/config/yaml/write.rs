@@ -53,8 +53,8 @@ fn leaf(out: &mut String, value: &Value) {
     }
 }
 
-/// Writes a float, always with a point and with a sign in the exponent. Without them some readers see a whole number or
-/// a text.
+/// Writes a float, always with a point and with a sign in the exponent. Without them some readers see an integer or
+/// a string.
 fn float(value: f64) -> String {
     if value.is_nan() {
         return ".nan".to_owned();

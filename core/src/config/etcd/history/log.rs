@@ -9,10 +9,8 @@ use super::copy;
 use super::keys::HistoryKeys;
 use crate::config::etcd::leaves::{Leaves, Stored};
 use crate::error::{Error, Result};
-use crate::key_value::KeyValue;
 use crate::keyspace::prefix_end;
-use crate::range::Range;
-use crate::txn::{Cmp, Compare, Op};
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, Range};
 
 const DEFAULT_MAX_VERSIONS: usize = 100;
 const DEFAULT_MAX_BYTES: u64 = 8 << 20;

@@ -5,8 +5,7 @@ use super::{Target, copy};
 use crate::config::etcd::leaves::Stored;
 use crate::config::etcd::{EtcdSource, read};
 use crate::error::{ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::range::Range;
+use crate::kv_client::{KvClient, Range};
 
 /// How many saves without a change are skipped in etcd's revisions.
 const MAX_SKIPPED: usize = 100;

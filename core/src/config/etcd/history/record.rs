@@ -16,12 +16,10 @@ use crate::config::etcd::save::is_too_large;
 use crate::config::etcd::{EtcdSource, read};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
-use crate::kv_client::KvClient;
-use crate::mutex::locked;
-use crate::range::Range;
+use crate::kv_client::{Cmp, Compare, KvClient, Op, OpResult, Range, Txn};
+use crate::sync::locked;
 use crate::time::unix_seconds;
 use crate::transport::CallKind;
-use crate::txn::{Cmp, Compare, Op, OpResult, Txn};
 
 /// The size of the parts of a copy, and of all copies that the request of a save contains.
 const PART_BYTES: usize = 256 << 10;

@@ -1,7 +1,7 @@
 use super::*;
 use crate::cache::Cache;
 use crate::client_config::ClientConfig;
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 use crate::tasks::Tasks;
 
 const PREFIX: &str = "/a/";
@@ -22,16 +22,16 @@ async fn the_cache_is_the_newest_only_if_it_has_what_is_stored() {
     let known = Known::new(PREFIX.into(), cache.clone(), false);
     assert!(!known.is_kept(), "nothing is known");
     for (revision, value, is_kept) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
-        known.heard(&stored(revision, value), BootTime::ZERO);
+        known.record(&stored(revision, value), BootTime::ZERO);
         assert_eq!(known.is_kept(), is_kept, "{value}");
     }
 
     let managed = Known::new(PREFIX.into(), cache.managed(), true);
-    managed.heard(&stored(5, "82"), BootTime::ZERO);
+    managed.record(&stored(5, "82"), BootTime::ZERO);
     assert!(!managed.is_kept(), "the manager has not accepted it yet");
     managed.approve(5);
     assert!(managed.is_kept());
-    managed.heard(&stored(6, "0"), BootTime::ZERO);
+    managed.record(&stored(6, "0"), BootTime::ZERO);
     assert!(!managed.is_kept(), "the manager has refused it");
 }
 
@@ -40,9 +40,9 @@ fn a_lower_revision_counts_only_if_it_was_requested_after_the_higher_one_had_arr
     let known = Known::new(PREFIX.into(), CachedRange::default(), false);
     let revision = || known.get().unwrap().revision;
     let watch_started = BootTime::now();
-    known.heard(&stored(30, "saved"), BootTime::now());
-    known.heard(&stored(29, "from a watch that lags"), watch_started);
+    known.record(&stored(30, "saved"), BootTime::now());
+    known.record(&stored(29, "from a watch that lags"), watch_started);
     assert_eq!(revision(), 30);
-    known.heard(&stored(3, "restored"), BootTime::now().plus(Duration::from_nanos(1)));
+    known.record(&stored(3, "restored"), BootTime::now().plus(Duration::from_nanos(1)));
     assert_eq!(revision(), 3);
 }

@@ -31,7 +31,7 @@ fn keys_are_read_as_the_go_package_reads_them() {
 }
 
 #[test]
-fn a_value_is_a_text_as_it_was_written_where_a_text_is_expected() {
+fn a_value_is_read_as_written_where_a_string_is_expected() {
     let leaves: [&[u8]; 5] =
         [b"M.Country=no\n", b"m.version=1.10", b"m.mode=0644", b"m.port=0x50 # http", b"m.list=[no, 08]"];
     let document = document(&leaves).unwrap().unwrap();

@@ -7,7 +7,7 @@ use crate::config::yaml::write_leaf;
 
 proptest! {
     #[test]
-    fn names_come_back_and_the_value_stays(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
+    fn names_round_trip_and_the_value_is_unchanged(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
         let path = lower(&name.join("."));
         let text = write_leaf(&value) + &comment(&name);
         let read_value = yaml::read(&text).unwrap().value;
@@ -22,7 +22,7 @@ fn name(path: &str, text: &str) -> Option<Vec<String>> {
 }
 
 #[test]
-fn other_comments_and_texts_are_no_names() {
+fn other_comments_and_strings_are_not_names() {
     assert_eq!(name("a.b", r#"web # ["A","b"]"#), Some(vec!["A".to_owned(), "b".to_owned()]));
     for text in [
         r#"web # ["A","c"]"#,

@@ -6,7 +6,7 @@ use super::*;
 use crate::config::value::tests::any_value;
 use crate::config::value::{Map, Value};
 use crate::config::yaml::write_leaf;
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 use crate::wire::{self, CompareResult, CompareTarget, Compared, Operation, TxnRequest};
 
 const PREFIX: &str = "/p/config/c/";
@@ -37,7 +37,7 @@ impl Store {
         let mut touched = Touched::new();
         let mut after = self.clone();
         after.revision += 1;
-        let succeeded = after.carry_out(txn, &mut touched);
+        let succeeded = after.execute(txn, &mut touched);
         touched.sort();
         for pair in touched.windows(2) {
             assert!(pair[0].1 <= pair[1].0, "{:?} overlaps with {:?}", pair[0], pair[1]);
@@ -48,7 +48,7 @@ impl Store {
         succeeded
     }
 
-    fn carry_out(&mut self, txn: TxnRequest, touched: &mut Touched) -> bool {
+    fn execute(&mut self, txn: TxnRequest, touched: &mut Touched) -> bool {
         let succeeded = txn.compare.iter().all(|compare| self.holds(compare));
         for op in if succeeded { txn.success } else { txn.failure } {
             match op.request.unwrap() {
@@ -64,7 +64,7 @@ impl Store {
                     self.keys.retain(|key, _| *key < delete.key || *key >= end);
                     touched.push((delete.key, end));
                 }
-                Operation::Txn(inner) => drop(self.carry_out(inner, touched)),
+                Operation::Txn(inner) => drop(self.execute(inner, touched)),
                 Operation::Range(_) => panic!("a save reads nothing"),
             }
         }

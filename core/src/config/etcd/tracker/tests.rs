@@ -1,6 +1,6 @@
 use super::*;
 use crate::error::ErrorKind;
-use crate::key_value::KeyValue;
+use crate::kv_client::KeyValue;
 use crate::watch::Snapshot;
 
 const PREFIX: &str = "/p/config/c/";
@@ -30,7 +30,7 @@ fn tracker(first: Update) -> Tracker {
 }
 
 /// The next report: the document as JSON and the changed paths, or the kind of error and its key.
-fn told(tracker: &mut Tracker) -> Option<String> {
+fn reported(tracker: &mut Tracker) -> Option<String> {
     match tracker.next() {
         Ok(change) => change.map(|change| {
             let document = change.document.unwrap();
@@ -45,56 +45,56 @@ fn told(tracker: &mut Tracker) -> Option<String> {
 }
 
 #[track_caller]
-fn tells(tracker: &mut Tracker, expected: &[&str]) {
-    let told: Vec<String> = std::iter::from_fn(|| told(tracker)).collect();
-    assert_eq!(told, expected);
+fn reports(tracker: &mut Tracker, expected: &[&str]) {
+    let reported: Vec<String> = std::iter::from_fn(|| reported(tracker)).collect();
+    assert_eq!(reported, expected);
 }
 
 #[tokio::test(start_paused = true)]
 async fn first_the_present_document_then_each_change_with_its_paths() {
     let mut tracker = tracker(snapshot(5, &[("a", "1"), ("b.c", "x")]));
-    tells(&mut tracker, &[r#"5 {"a":1,"b":{"c":"x"}} a b.c"#]);
+    reports(&mut tracker, &[r#"5 {"a":1,"b":{"c":"x"}} a b.c"#]);
     tracker.update(events(6, true, &[("B.C", "z"), ("b.c", ""), ("d", "[]")]));
-    tells(&mut tracker, &[r#"6 {"a":1,"b":{"c":"z"},"d":[]} b.c d"#]);
+    reports(&mut tracker, &[r#"6 {"a":1,"b":{"c":"z"},"d":[]} b.c d"#]);
     tracker.update(events(9, true, &[("a", "1")]));
-    tells(&mut tracker, &[r#"9 {"a":1,"b":{"c":"z"},"d":[]} "#]);
+    reports(&mut tracker, &[r#"9 {"a":1,"b":{"c":"z"},"d":[]} "#]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn states_that_have_never_been_are_not_told() {
+async fn states_that_never_existed_are_not_reported() {
     let mut tracker = tracker(snapshot(5, &[("a", "1"), ("b", "1")]));
-    tells(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
+    reports(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
     assert!(tracker.update(events(6, false, &[("a", "2")])).is_none());
-    tells(&mut tracker, &[]);
+    reports(&mut tracker, &[]);
     tracker.update(events(7, true, &[("b", "2")]));
-    tells(&mut tracker, &[r#"7 {"a":2,"b":2} a b"#]);
+    reports(&mut tracker, &[r#"7 {"a":2,"b":2} a b"#]);
     // The remaining events are lost. The snapshot contains what the tracker has already seen of them.
     tracker.update(events(8, false, &[("a", "3")]));
     let mut kvs = vec![kv("a", "3", 8), kv("b", "2", 7)];
     tracker.update(Update::Resync(Snapshot { revision: 8, kvs: kvs.clone() }));
-    tells(&mut tracker, &[r#"8 {"a":3,"b":2} a"#]);
+    reports(&mut tracker, &[r#"8 {"a":3,"b":2} a"#]);
     tracker.update(Update::Resync(Snapshot { revision: 20, kvs: kvs.clone() }));
-    tells(&mut tracker, &[]);
+    reports(&mut tracker, &[]);
     kvs.remove(0);
     tracker.update(Update::Resync(Snapshot { revision: 21, kvs }));
-    tells(&mut tracker, &[r#"21 {"b":2} a"#]);
+    reports(&mut tracker, &[r#"21 {"b":2} a"#]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_save_by_a_go_program_is_one_change() {
     let mut tracker = tracker(snapshot(5, &[("a", "1"), ("b", "1")]));
-    tells(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
+    reports(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
     assert_eq!(tracker.deletion_due(), Deadline::NEVER);
     tracker.update(events(6, true, &[("a", ""), ("b", "")]));
-    tells(&mut tracker, &[]);
+    reports(&mut tracker, &[]);
     assert_eq!(tracker.deletion_due(), Deadline::after(DELETION_DELAY));
     tracker.update(events(7, true, &[("b", "2")]));
-    tells(&mut tracker, &[r#"7 {"b":2} a b"#]);
+    reports(&mut tracker, &[r#"7 {"b":2} a b"#]);
     assert_eq!(tracker.deletion_due(), Deadline::NEVER);
 }
 
 #[tokio::test(start_paused = true)]
-async fn that_nothing_is_stored_is_told_once_and_late() {
+async fn that_nothing_is_stored_is_reported_once_and_late() {
     let mut tracker = tracker(snapshot(5, &[]));
     for (revision, paths) in [(5, vec![]), (7, vec!["a".to_owned()])] {
         let due = Deadline::after(DELETION_DELAY);
@@ -102,30 +102,30 @@ async fn that_nothing_is_stored_is_told_once_and_late() {
         tokio::time::advance(DELETION_DELAY / 2).await;
         tracker.update(Update::Connected(false));
         assert_eq!(tracker.deletion_due(), due, "what else comes does not put it off");
-        tells(&mut tracker, &[]);
+        reports(&mut tracker, &[]);
         let expected = ConfigChange { document: None, revision, changed: paths };
         assert_eq!(tracker.confirm_deletion(), expected);
         assert_eq!(tracker.deletion_due(), Deadline::NEVER);
         if revision == 5 {
             tracker.update(events(6, true, &[("a", "1")]));
-            tells(&mut tracker, &[r#"6 {"a":1} a"#]);
+            reports(&mut tracker, &[r#"6 {"a":1} a"#]);
             tracker.update(events(7, true, &[("a", "")]));
         }
     }
     tracker.update(events(8, true, &[("a", "1")]));
     tracker.update(events(9, true, &[("a", "")]));
-    assert_eq!(tracker.deletion_due(), Deadline::NEVER, "that is told already");
-    tells(&mut tracker, &[]);
+    assert_eq!(tracker.deletion_due(), Deadline::NEVER, "that was reported already");
+    reports(&mut tracker, &[]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_refusal_the_present_state_is_told_although_it_has_not_changed() {
+async fn after_a_refusal_the_present_state_is_reported_although_it_has_not_changed() {
     let mut tracker = tracker(snapshot(5, &[("a", "1")]));
-    tells(&mut tracker, &[r#"5 {"a":1} a"#]);
+    reports(&mut tracker, &[r#"5 {"a":1} a"#]);
     tracker.refused();
-    tells(&mut tracker, &[]);
+    reports(&mut tracker, &[]);
     tracker.update(snapshot(5, &[("a", "1")]));
-    tells(&mut tracker, &[r#"5 {"a":1} "#]);
+    reports(&mut tracker, &[r#"5 {"a":1} "#]);
     tracker.update(events(6, true, &[("a", "")]));
     tracker.confirm_deletion();
     tracker.refused();
@@ -137,15 +137,15 @@ async fn after_a_refusal_the_present_state_is_told_although_it_has_not_changed()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_malformed_value_is_told_once_and_the_last_good_document_stays() {
+async fn a_malformed_value_is_reported_once_and_the_last_good_document_stays() {
     let mut tracker = tracker(snapshot(5, &[("a", "1"), ("b", "1")]));
-    tells(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
+    reports(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
     tracker.update(events(6, true, &[("a", "["), ("b", "]")]));
-    tells(&mut tracker, &["malformed /p/config/c/a", "malformed /p/config/c/b"]);
+    reports(&mut tracker, &["malformed /p/config/c/a", "malformed /p/config/c/b"]);
     tracker.update(events(7, true, &[("b", "2")]));
-    tells(&mut tracker, &[]);
+    reports(&mut tracker, &[]);
     tracker.update(events(8, true, &[("a", "{")]));
-    tells(&mut tracker, &["malformed /p/config/c/a"]);
+    reports(&mut tracker, &["malformed /p/config/c/a"]);
     tracker.update(events(9, true, &[("a", "1")]));
-    tells(&mut tracker, &[r#"9 {"a":1,"b":2} b"#]);
+    reports(&mut tracker, &[r#"9 {"a":1,"b":2} b"#]);
 }

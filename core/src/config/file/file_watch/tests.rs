@@ -19,7 +19,7 @@ fn failed(kind: ErrorKind) -> Result<Document> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_what_differs_is_told_and_an_error_once() {
+async fn only_what_differs_is_reported_and_an_error_once() {
     let mut watch = watch();
     let first = watch.evaluate(port(1)).unwrap().unwrap();
     assert_eq!(first.document.unwrap(), port(1).unwrap());
@@ -33,7 +33,7 @@ async fn only_what_differs_is_told_and_an_error_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_is_gone_only_when_it_stays_away() {
+async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
     assert!(watch.evaluate(port(1)).is_some());
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
@@ -48,6 +48,6 @@ async fn a_file_is_gone_only_when_it_stays_away() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_that_is_not_there_yet_is_told_at_once() {
+async fn a_file_that_is_not_there_yet_is_reported_at_once() {
     assert_eq!(watch().evaluate(failed(ErrorKind::NotFound)).unwrap().unwrap(), ConfigChange::default());
 }

@@ -14,7 +14,7 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
-fn an_encoding_that_shows_is_read() {
+fn a_detectable_encoding_is_read() {
     let text = "place: Köln 東京 🏔\r\n";
     let with_mark = format!("\u{feff}{text}");
     for bytes in [
@@ -37,7 +37,7 @@ fn a_letter_that_all_latin_code_pages_share_is_read_inside_a_word() {
 }
 
 #[test]
-fn what_no_code_page_can_be_told_for_is_refused_with_its_place_and_the_way_out() {
+fn an_ambiguous_code_page_is_refused_with_the_position_and_advice() {
     for (bytes, place) in [
         (&b"a: 1\nplace: Espa\xf1a"[..], "line 2, column 12:"),
         // Cyrillic letters in code page 1251, and `5 m³` in code page 850.

@@ -55,7 +55,7 @@ enum External {
 }
 
 #[test]
-fn serde_tells_which_maps_of_the_defaults_are_enums_and_by_what_their_variants_differ() {
+fn serde_shows_which_maps_of_the_defaults_are_enums_and_by_what_their_variants_differ() {
     let disk = || Internal::Disk { path: "/data".to_owned(), level: Level::Info };
     let all = All {
         level: Level::Info,

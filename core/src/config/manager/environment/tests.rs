@@ -46,7 +46,7 @@ fn an_empty_variable_counts_as_unset() {
 }
 
 #[test]
-fn a_variable_as_the_go_package_names_it_serves_a_field_with_underscores_unless_there_is_an_exact_one() {
+fn a_variable_as_the_go_package_names_it_sets_a_field_with_underscores_unless_there_is_an_exact_one() {
     let look_up = |exact: Option<&str>| {
         let look_up = |name: &str| match name {
             "APP_MAXCONNS" => Some("1".into()),
@@ -60,7 +60,7 @@ fn a_variable_as_the_go_package_names_it_serves_a_field_with_underscores_unless_
 }
 
 #[test]
-fn a_variable_of_another_kind_is_refused_by_name_and_its_value_not_told() {
+fn a_variable_of_another_kind_is_refused_by_name_without_its_value() {
     for (name, value) in [
         ("MY_APP_SERVER_PORT", "hush"),
         ("MY_APP_SERVER_PORT", "1.5"),

@@ -2,7 +2,7 @@ use super::*;
 use crate::error::ErrorKind;
 
 #[test]
-fn the_last_problem_is_told_until_all_are_solved() {
+fn the_last_problem_is_reported_until_all_are_solved() {
     let mut problems = Problems::default();
     let last = |problems: &Problems| problems.last().map(|error| error.kind());
     problems.add(Problem::Refusal, Error::new(ErrorKind::Malformed, "test"));

@@ -16,7 +16,7 @@ fn known(text: &str, revision: i64) -> SourceState {
 }
 
 #[test]
-fn a_load_does_not_replace_what_was_heard_while_it_went_on() {
+fn a_load_does_not_replace_a_change_that_arrived_during_it() {
     let mut known = known("{a: 1}", 5);
     let version = known.version();
     known.changed(change("{a: 3}", 7), true);
@@ -24,11 +24,11 @@ fn a_load_does_not_replace_what_was_heard_while_it_went_on() {
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 3}")));
     assert!(known.loaded(version, document("{a: 4}", 8)));
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 4}")));
-    assert!(!known.loaded(version, None), "nobody knows which is newer");
+    assert!(!known.loaded(version, None), "it is unknown which is newer");
 }
 
 #[test]
-fn what_was_told_late_does_not_undo_a_save_and_a_restored_store_begins_anew() {
+fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
     let mut known = known("{a: 1}", 5);
     known.changed(change("{a: 1}", 5), true);
     known.saved(&document("{a: 3}", 7).unwrap());
@@ -40,7 +40,7 @@ fn what_was_told_late_does_not_undo_a_save_and_a_restored_store_begins_anew() {
 }
 
 #[test]
-fn a_document_that_is_gone_stays_as_the_base_and_goes_as_an_overlay() {
+fn a_deleted_base_is_kept_and_a_deleted_overlay_is_dropped() {
     let gone = || ConfigChange { revision: 9, ..ConfigChange::default() };
     let (mut base, mut overlay) = (known("{a: 1}", 5), known("{a: 2}", 5));
     base.changed(gone(), true);

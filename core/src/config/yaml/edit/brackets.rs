@@ -67,7 +67,7 @@ impl Editor<'_> {
         Some(())
     }
 
-    /// Writes an entry or item. A text gets the quotes of the value `like`.
+    /// Writes an entry or item. A string gets the quotes of the value `like`.
     fn entry_in_brackets(&self, name: Option<&str>, value: &Value, like: &str) -> String {
         let mut entry = String::new();
         match name {
@@ -90,7 +90,7 @@ impl Editor<'_> {
         if self.is_json { json(value) } else { write_leaf(value) }
     }
 
-    /// The position of the comma behind an entry.
+    /// The position of the comma after an entry.
     fn comma(&self, slot: &Slot<'_>) -> Option<usize> {
         Some(blank_end(self.text, slot.end)).filter(|comma| self.text[*comma..].starts_with(','))
     }

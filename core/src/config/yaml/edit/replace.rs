@@ -1,4 +1,4 @@
-//! Writes a value anew in the place of another one.
+//! Replaces one value by another.
 
 use std::ops::Range;
 
@@ -31,7 +31,7 @@ impl Editor<'_> {
         self.change(lines, below);
     }
 
-    /// Whether the anchor and the tag of a value stay. A tag only fits texts, and an anchor may stay before any simple
+    /// Whether the anchor and the tag of a value stay. A tag only fits strings, and an anchor may stay before any simple
     /// value.
     fn keeps_properties(&self, slot: &Slot<'_>, old: &Value, new: &Value) -> bool {
         let properties = &self.text[slot.value..slot.content];
@@ -48,12 +48,12 @@ impl Editor<'_> {
         }
     }
 
-    /// What follows the key or the `-`, up to the end of the last line. Texts keep their notation.
+    /// What follows the key or the `-`, up to the end of the last line. Strings keep their notation.
     fn after(&self, slot: &Slot<'_>, new: &Value, column: usize) -> String {
         let written = &self.text[slot.content..slot.end];
         if let Some(text) = new.as_str() {
             if let Some(lines) = self.layout.block_text(text, written) {
-                // If the header tells an indent, it is that of the layout.
+                // If the header specifies an indent, it is that of the layout.
                 let tells_indent = lines.header.contains(|c: char| c.is_ascii_digit());
                 let before = self.text_column(slot).filter(|_| !tells_indent);
                 return lines.after(before.unwrap_or(column + self.layout.step));
@@ -67,14 +67,14 @@ impl Editor<'_> {
         self.layout.after(new, column, slot.name.is_none())
     }
 
-    /// The column of the lines of a block text, if it has any.
+    /// The column of the lines of a block scalar, if it has any.
     fn text_column(&self, slot: &Slot<'_>) -> Option<usize> {
         let has_lines = slot.node.start > slot.content && slot.node.start < slot.end;
         let first = self.text[slot.content..].lines().next()?;
         (has_lines && !first.contains(|c: char| c.is_ascii_digit())).then(|| self.column(slot.node.start))
     }
 
-    /// The place of a value on the line where it begins, and the further lines that belong to it. `start` is its position
+    /// The place of a value on the line where it starts, and the further lines that belong to it. `start` is its position
     /// with what is to be replaced before it. A value below its key stays there if the new one `fits_in_place`.
     fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
         let below = self.next_line(slot.end);

@@ -13,15 +13,15 @@ pub(super) struct Slot<'a> {
     /// The position after the `:` or `-`.
     pub(super) after: usize,
     pub(super) node: &'a Node,
-    /// The position of the value, with its anchor, its tag and the `|` of a block text.
+    /// The position of the value, with its anchor, its tag and the `|` of a block scalar.
     pub(super) value: usize,
-    /// The position of the value itself. For a block text it is that of its `|`.
+    /// The position of the value itself. For a block scalar it is that of its `|`.
     pub(super) content: usize,
     pub(super) end: usize,
 }
 
-/// The entries or items of a collection, in the order of the text. None if a key is no text. `start` is the position of
-/// the collection, as [`Slot::content`]; the parser skips the first `-` of some lists.
+/// The entries or items of a collection, in the order of the text. None if a key is not a string. `start` is the
+/// position of the collection, as [`Slot::content`]; the parser skips the first `-` of some lists.
 pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) -> Option<Vec<Slot<'a>>> {
     let (children, is_map) = match &collection.kind {
         Kind::Map(children) => (children, true),
@@ -66,7 +66,7 @@ pub(super) fn is_block(node: &Node) -> bool {
     matches!(node.kind, Kind::List(_) | Kind::Map(_)) && !node.is_flow
 }
 
-/// The position behind the anchor and the tag of a value.
+/// The position after the anchor and the tag of a value.
 fn content(text: &str, value: usize, end: usize) -> usize {
     let mut at = value;
     while at < end && text[at..].starts_with(['&', '!']) {
@@ -95,6 +95,6 @@ pub(super) fn layout(tree: &Tree<'_>) -> Layout {
             }
         }
     }
-    // The indent of a block text can be told up to nine.
+    // The indent of a block scalar can be specified up to nine.
     Layout { step: step.filter(|step| (1..=9).contains(step)).unwrap_or(2), list, ..Layout::DEFAULT }
 }

@@ -32,7 +32,7 @@ fn only_what_has_changed_is_written() {
 }
 
 #[test]
-fn entries_come_and_go_with_their_lines() {
+fn entries_are_added_and_removed_with_their_lines() {
     let text = "b:\n  # inside\n  y: 1\n  x: 2 # two\n# above a\na: 1\n";
     edits(text, "{b: {x: 2, z: {k: 3}}, a: 1}", "b:\n  # inside\n  x: 2 # two\n  z:\n    k: 3\n# above a\na: 1\n");
     edits(text, "{b: {}, c: 1}", "b: {}\n  # inside\n# above a\nc: 1\n");
@@ -59,7 +59,7 @@ fn items_of_a_list_stay_beside_their_comments() {
 }
 
 #[test]
-fn texts_keep_their_notation() {
+fn strings_keep_their_notation() {
     let text = "run: |\n    cd /srv\n    ./start\n\nhow: >-\n  Wrapped by\n  hand, and\n  so it stays.\nport: 1\n";
     let new = r#"{run: "cd /srv\n./start --fast\n", how: "Wrapped by me, and so it stays.", port: 1}"#;
     edits(text, new, &text.replace("./start", "./start --fast").replace("hand", "me"));
@@ -78,7 +78,7 @@ fn texts_keep_their_notation() {
 }
 
 #[test]
-fn a_list_of_texts_or_maps_changes_in_its_own_lines() {
+fn a_list_of_strings_or_maps_changes_in_its_own_lines() {
     let text = "# keep\nscripts:\n- |\n  echo a\n# second\n- |-\n  echo b\n  exit\n\nport: 1\n";
     let new = r#"{scripts: ["echo a\n", "echo b\nexit", "echo c\nexit"], port: 1}"#;
     edits(text, new, &text.replace("exit\n", "exit\n- |-\n  echo c\n  exit\n"));
@@ -170,7 +170,7 @@ fn value_by_hand(value: &Value, indent: usize, deeper: usize, number: &mut usize
 
 proptest! {
     #[test]
-    fn a_block_text_has_the_value_that_was_written(
+    fn a_block_scalar_has_the_value_that_was_written(
         value in "[ab \\t\\n\\r#-]{0,16}", before in "[ab \\n]{0,16}", column in 0..4usize, step in 1..5usize
     ) {
         for like in ["|", ">"] {

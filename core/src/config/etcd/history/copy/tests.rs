@@ -5,7 +5,7 @@ use super::*;
 
 proptest! {
     #[test]
-    fn any_keys_and_values_come_back(stored in btree_map(vec(any::<u8>(), 0..4), "[ \n0-9a\\[é]{0,6}", 0..5)) {
+    fn any_keys_and_values_round_trip(stored in btree_map(vec(any::<u8>(), 0..4), "[ \n0-9a\\[é]{0,6}", 0..5)) {
         let leaves = stored.iter().map(|(key, text)| (key.clone(), Leaf::new(key, text.as_bytes(), 0))).collect();
         prop_assert_eq!(decode(&encode(&leaves)), Some(leaves));
     }
@@ -19,7 +19,7 @@ proptest! {
 }
 
 #[test]
-fn the_format_stays() {
+fn the_format_is_stable() {
     let leaves = [(b"port".to_vec(), Leaf::new(b"port", b"80", 0))].into();
     assert_eq!(encode(&leaves), b"4 2 port 80\n");
     // SipHash-1-3 with 128 bits and a key of zeros.
