@@ -5853,7 +5853,7 @@ typedef struct gocore_etcd_config_custom_source {
     gocore_etcd_config_custom_load_callback load;
     /* Saves the document. NULL: the source is read-only. */
     gocore_etcd_config_custom_save_callback save;
-    /* How often a watch loads the document again, in milliseconds. 0: the source cannot be watched. */
+    /* How often a watch loads the document again, in milliseconds. 0: only after a notification or a failure. */
     int64_t poll_interval_ms;
     /* How long a callback may take until its call fails with DEADLINE_EXCEEDED, in milliseconds. 0: 30 s. */
     int64_t request_timeout_ms;

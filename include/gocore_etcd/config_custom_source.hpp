@@ -26,7 +26,7 @@ public:
 struct CustomSourceOptions {
     /// Its name in errors and in the log. Empty: "custom".
     std::string name = {};
-    /// How often a watch loads the document again. Zero: the source cannot be watched.
+    /// How often a watch loads the document again. Zero: only after `notify` or a failure.
     Milliseconds poll_interval{0};
     /// How long `load` and `save` may take until their call fails with DEADLINE_EXCEEDED. Zero: 30 s.
     Milliseconds request_timeout{0};

@@ -54,7 +54,7 @@ pub struct gocore_etcd_config_custom_source {
     pub load: gocore_etcd_config_custom_load_callback,
     /// Saves the document. NULL: the source is read-only.
     pub save: gocore_etcd_config_custom_save_callback,
-    /// How often a watch loads the document again, in milliseconds. 0: the source cannot be watched.
+    /// How often a watch loads the document again, in milliseconds. 0: only after a notification or a failure.
     pub poll_interval_ms: i64,
     /// How long a callback may take until its call fails with DEADLINE_EXCEEDED, in milliseconds. 0: 30 s.
     pub request_timeout_ms: i64,

@@ -9,7 +9,7 @@ import weakref
 
 import pytest
 
-from gocore_etcd import FileSource, MalformedError, ReadOnlyError, UnavailableError, UnsupportedError, aio, config
+from gocore_etcd import FileSource, MalformedError, ReadOnlyError, UnavailableError, aio, config
 from gocore_etcd.aio import config as aio_config
 
 
@@ -37,8 +37,6 @@ def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(place):
     assert settings.read() == {"a": 2}
     with pytest.raises(ReadOnlyError, match="Store"):
         settings.write({"a": 3})
-    with pytest.raises(UnsupportedError):
-        settings.start_watch()
 
 
 def test_a_source_with_save_gets_the_defaults_and_the_changes():
@@ -72,7 +70,7 @@ def test_an_overlay_that_hangs_is_left_out_after_its_timeout(place):
     released.set()
 
 
-@pytest.mark.parametrize("interval", [0.01, 3600])
+@pytest.mark.parametrize("interval", [0.01, 3600, None])
 def test_a_watch_follows_a_source_through_an_outage(interval, until):
     store, events = Store({"a": 1}), queue.SimpleQueue()
     store.poll_interval = interval
@@ -82,7 +80,7 @@ def test_a_watch_follows_a_source_through_an_outage(interval, until):
     settings.start_watch()
     for content in [OSError("sealed"), {"a": 2}]:
         store.content = content
-        if interval > 1:
+        if interval != 0.01:
             store.notify()
         event = events.get(timeout=30)
         assert event == content or "sealed" in str(event)

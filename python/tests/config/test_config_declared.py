@@ -9,7 +9,15 @@ from decimal import Decimal
 import pydantic
 import pytest
 
-from gocore_etcd import Descriptor, FileSource, InvalidArgumentError, MalformedError, WrongContextError, config
+from gocore_etcd import (
+    Descriptor,
+    FileSource,
+    InvalidArgumentError,
+    MalformedError,
+    UnavailableError,
+    WrongContextError,
+    config,
+)
 
 
 @dataclass
@@ -145,6 +153,33 @@ def test_a_wrong_value_names_its_flag(flagged, capsys):
         settings.read()
 
 
+@pytest.mark.parametrize("prefix", ["--server.t", "--de", "--ho"])
+def test_an_abbreviated_flag_is_an_unknown_argument(flagged, capsys, prefix):
+    _, parser = flagged
+    with pytest.raises(SystemExit):
+        parser.parse_args([prefix, "5"])
+    assert f"unrecognized arguments: {prefix}" in capsys.readouterr().err
+
+
+def test_a_required_field_is_unavailable_until_its_source_is_back(place, until):
+    class Vault(config.CustomSource):
+        is_sealed = True
+
+        def load(self):
+            if self.is_sealed:
+                raise OSError("sealed")
+            return {"db": {"url": "db.test"}, "shard": 3}
+
+    vault = Vault()
+    settings = config.Manager("app", Required, path=place.path, overlays=[vault])
+    with pytest.raises(UnavailableError, match=r"shard is required.*Vault.*sealed"):
+        settings.start_watch()
+    vault.is_sealed = False
+    until(lambda: settings.last_error is None)
+    assert settings.get().shard == 3
+    settings.stop_watch()
+
+
 def test_the_help_has_descriptions_and_defaults_but_no_secrets(flagged, place):
     class Model(pydantic.BaseModel):
         rate: int = pydantic.Field(default=3, description="calls a second")
@@ -155,6 +190,7 @@ def test_the_help_has_descriptions_and_defaults_but_no_secrets(flagged, place):
     text = " ".join(parser.format_help().split())
     assert "--server.max-conns INT 100% of the connections (default: 5)" in text
     assert "--rate INT calls a second (default: 3)" in text
+    assert "--server.timeout DURATION" in text
     assert "--code" in text
     assert "hunter2" not in text
 

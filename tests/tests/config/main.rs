@@ -1,6 +1,5 @@
 //! Configurations in a real etcd: a saved document is read as a whole, and a failed save changes nothing.
 
-mod concurrency;
 mod conflicts;
 mod faults;
 mod fixtures;
@@ -8,4 +7,5 @@ mod history;
 mod limits;
 mod routes;
 mod saving;
+mod together;
 mod watching;

@@ -55,7 +55,7 @@ class CustomSource(ABC):
     name: str = ""
     """Its name in errors and in the log. By default the name of the class."""
     poll_interval: Seconds | None = None
-    """How often a watch loads the document again, in seconds. None: the source cannot be watched."""
+    """How often a watch loads the document again, in seconds. None: only after :meth:`notify` or a failure."""
     request_timeout: Seconds = 30
     """How long ``load`` and ``save`` may take until the manager's call fails with DeadlineExceededError, in seconds."""
 

@@ -14,6 +14,19 @@ if TYPE_CHECKING:
     from gocore_etcd import _native
 
 
+class _ExactName(str):
+    """The name of a flag that cannot be abbreviated, as in the other languages.
+
+    argparse looks for abbreviations with ``startswith``. Otherwise ``--t 5`` would set ``--timeout``, or its error
+    would list ``--tls=true``, and each new field could make an abbreviation of the program's own flags ambiguous.
+    """
+
+    __slots__ = ()
+
+    def startswith(self, prefix: Any, *bounds: Any) -> bool:  # type: ignore[override]
+        return len(prefix) <= len("--") and super().startswith(prefix, *bounds)
+
+
 class _SetFlag(argparse.Action):
     """Passes a flag to the manager. It leaves the namespace alone, where a secret would show in ``repr``."""
 
@@ -54,7 +67,7 @@ def add_flags(
             "help": description.replace("%", "%%") or None,
         }
         if placeholder:
-            group.add_argument(name, metavar=placeholder, **options)
+            group.add_argument(_ExactName(name), metavar=placeholder, **options)
         else:
             # As in the other languages, a boolean never takes the next argument.
-            group.add_argument(name, f"{name}=true", f"{name}=false", nargs=0, **options)
+            group.add_argument(*map(_ExactName, [name, f"{name}=true", f"{name}=false"]), nargs=0, **options)

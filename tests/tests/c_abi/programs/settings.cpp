@@ -112,7 +112,6 @@ static void only_load_is_required()
     const auto source = etcd::ConfigSource::custom(std::make_shared<Fixed>());
     CHECK(thrown_by([&] { source.load(); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { source.save("{}"); }) == GOCORE_ETCD_STATUS_READ_ONLY);
-    CHECK(thrown_by([&] { return source.watch([](auto, auto) {}); }) == GOCORE_ETCD_STATUS_UNSUPPORTED);
 }
 
 static void an_exception_in_a_change_handler_is_an_error()
