@@ -124,8 +124,8 @@ impl Program {
             Language::Rust => Run::Binary(built.agent.clone()),
             Language::C => Run::Binary(compiled("agent.c", &built.library)?),
             Language::Cplusplus => Run::Binary(compiled("agent.cpp", &built.library)?),
-            Language::Python => Run::Script(Python::with_package()?, source("python/tests/agent.py")),
-            Language::Asyncio => Run::Script(Python::with_package()?, source("python/tests/agent_async.py")),
+            Language::Python => Run::Script(Python::with_package()?, source("python/tests/agents/agent.py")),
+            Language::Asyncio => Run::Script(Python::with_package()?, source("python/tests/agents/agent_async.py")),
             Language::Go => Run::Binary(go::agent()?),
         };
         Ok(Program { language, run })
