@@ -1,13 +1,13 @@
-//! The last known state of services and configurations, in files of the client's `cache_dir`, so that a program can start
-//! while etcd is unavailable.
+//! The last known state of services and configurations, in files of the client's `cache_dir`, so that a program can
+//! start while etcd is unavailable.
 //!
-//! There is one file for each range of keys, and a second one for what a configuration manager has accepted. A file holds
-//! keys and values as etcd has returned them, so everything that reads them from etcd can read them from a file too.
-//! `format` encodes and checks its content, `file` reads and replaces it, and `writer` decides when. `fallback` decides
-//! when a program starts with it.
+//! There is one file for each range of keys, and a second one for what a configuration manager has accepted. A file
+//! holds keys and values as etcd has returned them, so everything that reads them from etcd can read them from a file
+//! too. `format` encodes and checks its content, `file` reads and replaces it, and `writer` decides when. `fallback`
+//! decides when a program starts with it.
 //!
-//! A client also remembers etcd's newest answer about each range. Once it has one, that takes the place of the files, which
-//! may be older.
+//! A client also remembers etcd's newest response about each range. Once it has one, it uses that instead of the files,
+//! which may be older.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;
@@ -34,7 +34,7 @@ pub(crate) use self::stamp::Stamp;
 pub(crate) use self::writer::State;
 use self::writer::Writer;
 
-/// How often the client looks whether its files still exist.
+/// How often the client checks whether its files still exist.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// With more ranges than this, the client forgets the state of those that nothing uses any more.
@@ -51,7 +51,7 @@ struct Directory {
     cluster: String,
     is_lazy: bool,
     tasks: Tasks,
-    /// When etcd should have answered the first request without an answer. None after an answer.
+    /// The deadline of the oldest unanswered request. None after a response.
     due: Mutex<Option<Deadline>>,
     ranges: Mutex<Ranges>,
 }
@@ -59,14 +59,14 @@ struct Directory {
 #[derive(Debug, Default)]
 struct Ranges {
     by_prefix: HashMap<String, Arc<RangeState>>,
-    /// The checksums of the prefixes whose newest answer was forgotten.
+    /// The checksums of the prefixes whose newest response was forgotten.
     forgotten: HashSet<u64>,
 }
 
 #[derive(Debug)]
 struct RangeState {
     newest: Mutex<Newest>,
-    /// The file with etcd's last answer that could be read.
+    /// The file with etcd's last response that could be read.
     answered: Arc<Writer>,
     /// The file with what a configuration manager has accepted last.
     accepted: Arc<Writer>,
@@ -83,7 +83,7 @@ enum Newest {
         /// When it was last known to be the newest.
         current_at: BootTime,
     },
-    /// etcd has denied access, or its answer was forgotten. So the files must not be used.
+    /// etcd has denied access, or its response was forgotten. So the files must not be used.
     Withheld,
 }
 
@@ -139,7 +139,7 @@ impl Directory {
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
 
-    /// Writes files again that somebody has deleted, for the last time when the client closes.
+    /// Rewrites files that were deleted, periodically and once more when the client closes.
     async fn replace_deleted_files(self: Arc<Self>) {
         loop {
             let is_closing = Deadline::after(CHECK_INTERVAL).limit(self.tasks.closing()).await.is_ok();
@@ -186,7 +186,7 @@ impl CachedRange {
         Self(self.0.clone().map(|handle| Handle { is_managed: true, ..handle }))
     }
 
-    /// The same range with the file of those that are no configuration manager.
+    /// The same range with the file for plain sources and views.
     pub(crate) fn unmanaged(&self) -> Self {
         Self(self.0.clone().map(|handle| Handle { is_managed: false, ..handle }))
     }
@@ -196,7 +196,8 @@ impl CachedRange {
         self.0.is_some()
     }
 
-    /// Remembers an answer of etcd, unless a newer one is known. From now on, this client starts nothing with an older state.
+    /// Remembers a response of etcd, unless a newer one is known. From now on, this client starts nothing with an older
+    /// state.
     pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
@@ -212,7 +213,7 @@ impl CachedRange {
         }
     }
 
-    /// Removes the files if etcd has refused to show the keys: then nobody may start with them.
+    /// Removes the files if etcd has denied access to the keys, so that no program starts with them.
     pub(crate) fn refused(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = Newest::Withheld;
@@ -220,7 +221,8 @@ impl CachedRange {
         }
     }
 
-    /// The state that was kept last was still the newest `age` ago. Call this when a watch loses its connection or ends.
+    /// The state that was kept last was still the newest `age` ago. Call this when a watch loses its connection or
+    /// ends.
     pub(crate) fn confirm(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };
         let at = BootTime::now().minus(age);

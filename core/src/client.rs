@@ -23,7 +23,7 @@ use crate::watch::Watches;
 mod client_status;
 
 /// How long closing may take. Releasing what is held takes one request; an unavailable etcd must not keep a program
-/// from ending.
+/// from exiting.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of an etcd cluster. Cheap to clone; all clones share one client.
@@ -44,7 +44,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub struct Client(Arc<Handle>);
 
-/// What the clones share. Dropping it closes the client.
+/// The state that the clones share. Dropping it closes the client.
 struct Handle {
     keyspace: Keyspace,
     tasks: Tasks,
@@ -69,7 +69,7 @@ impl Client {
     /// - InvalidArgument: `config` is invalid; the message lists every problem with its field's name.
     /// - Unauthenticated: the user name or password is wrong.
     /// - Unavailable: no endpoint could be reached. The error includes the last cause, also why a TLS handshake failed.
-    /// - DeadlineExceeded: connected, but no answer within the dial timeout.
+    /// - DeadlineExceeded: connected, but no response within the dial timeout.
     ///
     /// # Cancel safety
     /// Safe: dropping the future ends everything that it started.
@@ -136,8 +136,9 @@ impl Client {
 
     /// Replaces the user's password, or the [file with it](ClientConfig::user_with_password_file). Sends no request.
     ///
-    /// The client uses it as soon as etcd refuses its token, which etcd does once the password has changed there. Call this
-    /// before that change, or within half of the shortest TTL after it. Then locks, leaderships and instances stay.
+    /// The client uses it as soon as etcd refuses its token, which etcd does once the password has changed there. Call
+    /// this before that change, or within half of the shortest TTL after it. Then locks, leaderships and instances
+    /// stay.
     ///
     /// # Errors
     /// Unauthenticated if the client has no user; Closed.
@@ -157,8 +158,8 @@ impl Client {
     /// but no deadline and no retries. A call that waits for an endpoint fails when the client stops using that
     /// endpoint. Before 1.0, a new minor version of `etcd_client` means a new minor version of this crate.
     ///
-    /// After `close` it keeps the connections that exist then, but nothing renews the auth token, checks endpoints that
-    /// were given up, or follows changes of the members any more. So it works until the token expires or the endpoints
+    /// After `close` it keeps the connections that exist then, but nothing renews the auth token, probes endpoints that
+    /// are down, or follows changes of the members any more. So it works until the token expires or the endpoints
     /// change.
     pub fn raw(&self) -> etcd_client::Client {
         self.0.transport.raw()
@@ -170,31 +171,31 @@ impl Client {
     /// It returns at once if this client has left nothing in etcd, also while etcd is unavailable.
     ///
     /// # Errors
-    /// DeadlineExceeded when etcd was unavailable and not everything could be released within 5 s. The rest ends with
-    /// its TTL.
+    /// DeadlineExceeded when etcd was unavailable and not everything could be released within 5 s. The remaining keys
+    /// expire with their TTL.
     ///
     /// # Cancel safety
-    /// Safe: when the future is dropped, closing continues in the background, within the same limit.
+    /// Safe: when the future is dropped, closing continues in the background, within the same timeout.
     pub async fn close(&self) -> Result<()> {
-        // Tasks that were stopped at the limit need a moment to end.
+        // Tasks that were stopped at the timeout need a moment to end.
         self.close_within(CLOSE_TIMEOUT + Duration::from_secs(1)).await
     }
 
     /// [`Client::close`], but waits for at most `limit`, which may be less than 5 s. This call is enough for a service
-    /// that must end soon after SIGTERM, because it also deregisters instances and releases locks.
+    /// that must exit soon after SIGTERM, because it also deregisters instances and releases locks.
     ///
     /// # Errors
-    /// Those of [`Client::close`]. After a shorter limit, releasing continues in the background until the 5 s are over,
-    /// if the program still runs.
+    /// Same as for [`Client::close`]. After a shorter timeout, releasing continues in the background until the 5 s are
+    /// over, if the program still runs.
     ///
     /// # Cancel safety
-    /// That of [`Client::close`].
+    /// Same as for [`Client::close`].
     ///
     /// # Examples
     /// ```no_run
     /// # async fn example(client: gocore_etcd_core::Client) {
     /// if let Err(error) = client.close_within(std::time::Duration::from_secs(4)).await {
-    ///     eprintln!("{error}"); // etcd is away; what is left there ends with its TTL
+    ///     eprintln!("{error}"); // etcd is unavailable; the remaining keys expire with its TTL
     /// }
     /// # }
     /// ```
@@ -246,7 +247,7 @@ impl Client {
         &self.0.watches
     }
 
-    /// What is kept for a start without etcd.
+    /// The cache for starting without etcd.
     pub(crate) fn cache(&self) -> &Cache {
         &self.0.cache
     }

@@ -2,8 +2,8 @@
 //!
 //! A configuration is plain data. Building one reads no flags, no environment variables and no global state.
 //! [`ClientConfig::validate`] reports all problems at once. Files are read when a configuration is validated and when a
-//! client connects. So are the system's root certificates, where TLS names no authority ([`TlsConfig::ca`]); only they
-//! and a `~` in [`ClientConfig::cache_dir`] depend on environment variables.
+//! client connects. So are the system's root certificates, where the TLS settings name no CA ([`TlsConfig::ca`]); only
+//! they and a `~` in [`ClientConfig::cache_dir`] depend on environment variables.
 
 mod address;
 mod credentials;
@@ -29,7 +29,7 @@ pub(crate) use tls::{Tls, TlsMaterial};
 /// mistyped a port.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// etcd gives up a request after 5 s + two election timeouts, which is 7 s by default, and then reports the outcome.
+/// etcd times out a request after 5 s + two election timeouts, which is 7 s by default, and then reports the outcome.
 /// With a shorter timeout the caller would only learn "may have been applied".
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -38,11 +38,11 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 const MIN_PING_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How long a ping's answer may take before the connection counts as dead.
+/// How long a ping's response may take before the connection counts as dead.
 const PING_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The shortest sync interval and ping timeout. A shorter one is a mistake in the unit: no member could keep up with
-/// it.
+/// The shortest sync interval and ping timeout. A shorter one is probably in the wrong unit: no member could keep up
+/// with it.
 const MIN_DURATION: Duration = Duration::from_millis(100);
 
 const MAX_PREFIX: usize = 1024;
@@ -70,7 +70,7 @@ pub struct ClientConfig {
     pub(crate) metric_labels: BTreeMap<String, String>,
 }
 
-/// A validated configuration: texts are parsed and files are read.
+/// A validated configuration: strings are parsed and files are read.
 pub(crate) struct Resolved {
     /// Without duplicates, all with the same scheme.
     pub(crate) addresses: Vec<Address>,
@@ -81,7 +81,7 @@ pub(crate) struct Resolved {
 impl ClientConfig {
     /// A configuration for the cluster members at `endpoints`: `host:port`, `http://host:port` or `https://host:port`,
     /// with an IPv6 address in brackets. Without a scheme, https is used when [`tls`](Self::tls) is set, else http. One
-    /// text may name several, separated by commas or semicolons. A host name stands for all its addresses.
+    /// string may list several, separated by commas or semicolons. All addresses of a host name are used.
     ///
     /// The client uses the cluster that most addresses report, and refuses members of any other.
     pub fn new<E: Into<String>>(endpoints: impl IntoIterator<Item = E>) -> Self {
@@ -119,10 +119,11 @@ impl ClientConfig {
         self
     }
 
-    /// As [`user`](Self::user), with the password in a file, such as a mounted secret. Line breaks at its end are ignored.
+    /// As [`user`](Self::user), with the password in a file, such as a mounted secret. Line breaks at its end are
+    /// ignored.
     ///
-    /// The file is read again whenever the client authenticates. So after the password was changed in etcd and in the file,
-    /// the client continues, and keeps its locks if both changes are made within half of their TTL.
+    /// The file is read again whenever the client authenticates. So after the password was changed in etcd and in the
+    /// file, the client continues, and keeps its locks if both changes are made within half of their TTL.
     pub fn user_with_password_file(mut self, name: impl Into<String>, path: impl Into<PathBuf>) -> Self {
         self.credentials = Some(Credentials { name: name.into(), password: Password::File(path.into()) });
         self
@@ -141,8 +142,8 @@ impl ClientConfig {
         self
     }
 
-    /// How long a single request may take, retries included, when the caller sets no limit. Default: 8 s. etcd itself
-    /// gives up after 7 s and then reports exactly what happened; a shorter timeout hides that answer.
+    /// How long a single request may take, retries included, when the caller sets no timeout. Default: 8 s. etcd itself
+    /// times out after 7 s and then reports exactly what happened; a shorter timeout hides that response.
     pub fn request_timeout(mut self, timeout: Duration) -> Self {
         self.request_timeout = or_default(timeout, REQUEST_TIMEOUT);
         self
@@ -175,21 +176,21 @@ impl ClientConfig {
     /// A directory in which the client keeps the last known instances of services and the last known configurations.
     /// Default: none. A `~` as its first component is the home directory.
     ///
-    /// If etcd does not answer a [lazy](Self::lazy) client within half a second, service views, configuration sources and
-    /// managers begin with them. [`ServiceView::age`](crate::ServiceView::age),
+    /// If etcd does not answer a [lazy](Self::lazy) client within half a second, service views, configuration sources
+    /// and managers start with them. [`ServiceView::age`](crate::ServiceView::age),
     /// [`Manager::age`](crate::config::Manager::age) and the log say that they are old. When etcd is back, its state
     /// replaces them.
     ///
-    /// The directory is created with mode 0700, and its files can only be read by their owner, because a configuration may
-    /// contain secrets. Several programs may use the same directory. Each file belongs to the endpoints, the user and the
-    /// prefix of the client: with other endpoints, nothing is found.
+    /// The directory is created with mode 0700, and its files can only be read by their owner, because a configuration
+    /// may contain secrets. Several programs may use the same directory. Each file belongs to the endpoints, the user
+    /// and the prefix of the client: with other endpoints, nothing is found.
     pub fn cache_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.cache_dir = Some(directory.into()).filter(|directory| !directory.as_os_str().is_empty());
         self
     }
 
-    /// Adds a constant label to all [metrics](crate::Client::metrics), which tells the clients of one program apart. A
-    /// second value for the same name replaces the first.
+    /// Adds a constant label to all [metrics](crate::Client::metrics), which distinguishes the clients of one program.
+    /// A second value for the same name replaces the first.
     ///
     /// The name must match `[a-zA-Z_][a-zA-Z0-9_]*`, must not start with `__`, and must not be a label of the metrics.
     pub fn metric_label(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
@@ -265,7 +266,7 @@ impl ClientConfig {
             if directory.as_os_str().as_encoded_bytes().contains(&0) {
                 problems.push("cache_dir: must not contain NUL".to_string());
             } else if directory.exists() && !directory.is_dir() {
-                problems.push(format!("cache_dir: {} is no directory", directory.display()));
+                problems.push(format!("cache_dir: {} is not a directory", directory.display()));
             }
         }
     }

@@ -18,9 +18,9 @@ use crate::wire::{CompactionRequest, MemberListRequest};
 /// A handle that is cheap to clone and keeps its client alive.
 ///
 /// # Failure
-/// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. Then it
-/// fails with DeadlineExceeded or Unavailable. With authentication, some versions of etcd allow these calls only to root;
-/// others get PermissionDenied. After the client was closed, each call fails with Closed.
+/// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. Then
+/// it fails with DeadlineExceeded or Unavailable. With authentication, some versions of etcd allow these calls only to
+/// root; others get PermissionDenied. After the client was closed, each call fails with Closed.
 ///
 /// # Examples
 /// ```no_run
@@ -67,9 +67,9 @@ impl Cluster {
 
     /// The status of each member, sorted by name. Works without a quorum.
     ///
-    /// The members are asked at the client's endpoints and at the URLs that they advertise, with the client's TLS settings
-    /// and token. A member that does not answer has an [`error`](MemberStatus::error); the call waits for it until the
-    /// timeout.
+    /// The members are queried at the client's endpoints and at the URLs that they advertise, with the client's TLS
+    /// settings and token. A member that does not answer has an [`error`](MemberStatus::error); the call waits for it
+    /// until the timeout.
     ///
     /// 1 request, and 1 on a new connection for each of these addresses. No proposal.
     ///
@@ -102,8 +102,8 @@ impl Cluster {
         Ok(self.kv_client.clone().named("cluster.revision").list(probe).await?.revision)
     }
 
-    /// Removes the history before `revision`, for all keys of all users. The current values stay. No error if that history
-    /// was removed already. etcd frees the space in the background.
+    /// Removes the history before `revision`, for all keys of all users. The current values stay. No error if that
+    /// history was removed already. etcd frees the space in the background.
     ///
     /// 1 request, 1 proposal.
     ///

@@ -18,7 +18,7 @@ use crate::time::jittered;
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
-/// A limit with those that wait for their turn, in order of arrival.
+/// A concurrency limit with a FIFO queue of waiters.
 #[derive(Debug)]
 pub(crate) struct ConcurrencyLimit {
     state: Mutex<State>,
@@ -47,8 +47,7 @@ impl ConcurrencyLimit {
         result
     }
 
-    /// Waits until the limit allows another piece of work, which lasts until the result is dropped. How it ends does not
-    /// change the limit.
+    /// Waits for a permit. The outcome of the work that it permits does not change the limit.
     ///
     /// # Cancel safety
     /// Safe.
@@ -65,13 +64,13 @@ impl ConcurrencyLimit {
 /// Work that counts as in flight until this is dropped.
 pub(crate) struct Permit<'a> {
     limit: &'a ConcurrencyLimit,
-    /// The number of cuts when it began.
+    /// The number of reductions of the limit when it started.
     reductions: u32,
 }
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        // Each call wakes the next one that waits. If fewer wait, one of the later ones looks once more than needed.
+        // Each call wakes the next waiter. If there are fewer waiters, a later one has a spurious wakeup.
         for _ in 0..locked(&self.limit.state).left() {
             self.limit.free.notify_one();
         }
@@ -84,7 +83,7 @@ struct State {
     max: u32,
     limit: u32,
     in_flight: u32,
-    /// How often the limit was cut.
+    /// How often the limit was reduced.
     reductions: u32,
     pause: Duration,
 }
@@ -94,14 +93,15 @@ impl State {
         Self { max, limit: max, in_flight: 0, reductions: 0, pause: MIN_PAUSE }
     }
 
-    /// Begins another piece of work and returns the number of cuts so far. None if the limit is reached.
+    /// Starts another piece of work and returns the number of reductions so far. None if the limit is reached.
     fn begin(&mut self) -> Option<u32> {
         let fits = self.in_flight < self.limit;
         self.in_flight += u32::from(fits);
         fits.then_some(self.reductions)
     }
 
-    /// Adapts the limit to the result of work that began after `reductions` cuts. After a failure, returns how long to pause.
+    /// Adapts the limit to the result of work that started after this many `reductions`. After a failure, returns how
+    /// long to pause.
     fn ended(&mut self, reductions: u32, failed: bool) -> Option<Duration> {
         if !failed {
             self.limit = (self.limit + 1).min(self.max);
@@ -109,7 +109,7 @@ impl State {
             return None;
         }
         let pause = self.pause;
-        // What was in flight together fails together, and counts as one failure.
+        // Concurrent requests fail together, which counts as one failure.
         if reductions == self.reductions {
             self.reductions = self.reductions.wrapping_add(1);
             self.limit = (self.limit / 2).max(1);

@@ -6,23 +6,24 @@
 //!
 //! - A contender enters with one transaction, which is guarded by the session's record, puts the contender's key and
 //!   reads the newest key before it.
-//! - A waiting contender watches one key, that of the contender directly before it, until that incarnation is gone.
-//!   Then a read-only transaction confirms that its own key still exists and that no earlier contender is left. No
-//!   contender becomes the owner without this check. A serializable read from the member that sent the delete event is
-//!   enough to confirm the turn. If it does not confirm it, a linearizable read decides.
-//! - An entry in the queue is a value. If it is dropped at any await, its key is deleted in the background. If an
-//!   answer was lost, the fence is raised first ([`crate::session`]), so that no earlier request can put the key again.
+//! - A waiting contender watches one key, that of the contender directly before it, until that generation is gone. Then
+//!   a read-only transaction confirms that its own key still exists and that no earlier contender is left. No contender
+//!   becomes the owner without this check. A serializable read from the member that sent the delete event is enough to
+//!   confirm the turn. If it does not confirm it, a linearizable read decides.
+//! - An entry in the queue is an RAII guard. If it is dropped at any await, its key is deleted in the background. If a
+//!   response was lost, the fence is raised first ([`crate::session`]), so that no earlier request can put the key
+//!   again.
 //!
-//! A contender of a lock may share it with others (`mode.rs`). Its key then has a mark. A reader waits for the newest
-//! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an exclusive
-//! one among them, or else for any of the N. To clients that do not know the mark, every contender is exclusive, so
-//! they wait for all.
+//! A contender of a lock may share it with others (`mode.rs`). Its key then has a marker. A reader waits for the newest
+//! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an
+//! exclusive one among them, or else for any of the N. To clients that do not know the marker, every contender is
+//! exclusive, so they wait for all.
 //!
 //! # Costs
 //! Entering: 1 request, 1 proposal (if the session already exists). A handover: the delete, one event, one read; two
 //! reads if a contender leaves that was not the owner. Waiting: no requests, except one read if other writes happen
-//! between reading the queue and starting the watch. If a write gets no answer within 1.5 s, its outcome is determined
-//! another way: entering raises the fence and tries again, leaving deletes again.
+//! between reading the queue and starting the watch. If a write gets no response within 1.5 s, its outcome is
+//! determined another way: entering raises the fence and tries again, leaving deletes again.
 
 use tracing::Instrument;
 
@@ -50,7 +51,7 @@ pub(crate) use self::owner::Owner;
 use self::queue_entry::{Entered, QueueEntry};
 use self::withdrawal::Withdrawals;
 
-/// What the contenders of one client need. Clones share it.
+/// The state that the contenders of one client need. Clones share it.
 #[derive(Clone)]
 pub(crate) struct ContenderQueue {
     kv_client: KvClient,
@@ -72,7 +73,7 @@ pub(crate) struct AcquireRequest<'a> {
     pub(crate) value: &'a [u8],
     pub(crate) ttl: Ttl,
     pub(crate) deadline: Deadline,
-    /// Called with the place in the queue while the contender waits: the number of keys before it, as far as known.
+    /// Called with the position in the queue while the contender waits: the number of keys before it, as far as known.
     pub(crate) places: Option<&'a (dyn Fn(u64) + Sync)>,
 }
 
@@ -97,8 +98,8 @@ impl ContenderQueue {
         Owner::new(entry, request, revision)
     }
 
-    /// Acquires at once or not at all. If it would have to wait, this only reads and does not affect others.
-    /// It first waits for the keys that this client is deleting from the queue, which are contenders no longer.
+    /// Acquires at once or not at all. If it would have to wait, this only reads and does not affect others. It first
+    /// waits for the keys that this client is deleting from the queue, which are no longer contenders.
     ///
     /// # Cancel safety
     /// As for [`ContenderQueue::acquire`].
@@ -143,7 +144,7 @@ impl ContenderQueue {
             return Owner::new(entry, request, revision).map(Some);
         }
         // Another contender was faster. Wait for the delete, so that no key is left behind when this returns "not
-        // acquired". If the delete is sent twice, a late copy deletes this incarnation or nothing.
+        // acquired". If the delete is sent twice, a late copy deletes this generation or nothing.
         entry.leave(&kv_client, CallKind::Repeatable).await.map_err(|error| error.or_key(request.key))?;
         Ok(None)
     }

@@ -26,8 +26,8 @@ pub struct Descriptor {
     pub name: String,
     /// Identifies the instance within the service. Must not contain `/`.
     pub id: String,
-    /// Where the instance can be reached, usually `host:port`. It must not begin or end with a blank. If it has no host,
-    /// or `0.0.0.0` or `[::]`, which only servers listen on, a warning is logged.
+    /// Where the instance can be reached, usually `host:port`. It must not have leading or trailing whitespace. If it
+    /// has no host, or `0.0.0.0` or `[::]`, which only servers listen on, a warning is logged.
     pub address: String,
     /// Further information for clients of the instance, such as a version or a region.
     pub metadata: BTreeMap<String, String>,
@@ -64,7 +64,7 @@ impl Descriptor {
             return Err(Error::invalid(op, "address", "must not be empty or blank"));
         }
         if self.address.trim() != self.address {
-            return Err(Error::invalid(op, "address", "must not begin or end with a blank"));
+            return Err(Error::invalid(op, "address", "must not begin or end with whitespace"));
         }
         if self.address.contains('\0') {
             return Err(Error::invalid(op, "address", "must not contain NUL"));
@@ -128,7 +128,7 @@ impl ServiceEntry {
         let below = String::from_utf8_lossy(key.strip_prefix(root.as_bytes()).unwrap_or_default());
         let service = below.rsplit_once('/').map_or("", |(service, _)| service).trim_matches('/').to_owned();
         let error =
-            Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(format!("no service instance: {why}"));
+            Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(format!("not a service instance: {why}"));
         Self { service, instance: Err(error) }
     }
 }

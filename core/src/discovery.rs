@@ -85,8 +85,8 @@ impl Client {
     /// - `name`: the name of the service, below the client's prefix. Surrounding slashes are trimmed, inner ones kept.
     ///   A name is refused when, after trimming, it is empty or blank, contains NUL or is longer than 1 KiB.
     ///
-    /// A service without instances is no error; the list is empty. An instance whose process has died is listed until
-    /// its TTL is over.
+    /// A service without instances is not an error; the list is empty. An instance whose process has died is listed
+    /// until its TTL has expired.
     ///
     /// # Errors
     /// InvalidArgument for `name`; nothing was sent. Unavailable, DeadlineExceeded when etcd is unavailable.
@@ -151,7 +151,7 @@ impl Client {
     /// Returns the names of all services that have an entry, sorted. This includes services whose only entry cannot be
     /// read; [`Client::discover`] reports what is wrong with it.
     ///
-    /// Reads the entries of all services, so it is meant for people and tools, not for frequent calls.
+    /// Reads the entries of all services, so it is meant for administration, not for frequent calls.
     ///
     /// # Errors
     /// Unavailable, DeadlineExceeded when etcd is unavailable; PermissionDenied, Unauthenticated; Closed.

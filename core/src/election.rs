@@ -1,20 +1,20 @@
 //! Leader election: one leader at a time among the candidates for a key, in order of arrival.
 //!
-//! A candidate campaigns with an identity, which is any text by which others find it:
+//! A candidate campaigns with an identity, which is any string by which others find it:
 //!
 //! - [`Client::campaign`] waits until it leads; [`Client::try_campaign`] does not wait.
 //! - [`Client::candidacy`] campaigns in the background.
-//! - [`Client::run_as_leader`] campaigns and runs work while it leads, again and again.
+//! - [`Client::run_as_leader`] campaigns and runs work whenever it leads.
 //!
-//! Any client can read who leads ([`Client::leader`]) or observe it ([`Client::observe`]).
+//! Any client can read the leader ([`Client::leader`]) or observe it ([`Client::observe`]).
 //!
 //! # Guarantees
 //! A leadership is reported as lost before the server can elect the next leader, under the conditions that
-//! [`lock`](mod@crate::lock) names. What is said there about fencing tokens and about the names in Go programs holds
+//! [`lock`](mod@crate::lock) names. What that page says about fencing tokens and about the names in Go programs holds
 //! for elections too.
 //!
 //! Observers see the leaders in the order in which they led, including times without a leader, and never a leader older
-//! than one that they have seen. After the cluster was restored from a backup, the order begins anew.
+//! than one that they have seen. After the cluster was restored from a backup, the order begins again.
 //!
 //! Programs that use the Go package `go-core/etcd` are candidates and observers of the same elections.
 
@@ -56,17 +56,17 @@ impl Client {
     /// - `key`: the name of the election, below the client's prefix. Surrounding slashes are trimmed, inner ones kept;
     ///   `jobs` and `jobs/1` are two elections. A name is refused when, after trimming, it is empty or blank (nothing
     ///   but spaces and slashes), contains NUL or is longer than 1 KiB.
-    /// - `identity`: what observers see of this candidate once it leads. Any text that is not blank, contains no NUL
+    /// - `identity`: what observers see of this candidate once it leads. Any string that is not blank, contains no NUL
     ///   and is at most 1 MiB long; it is not trimmed.
-    /// - `ttl`: how long after this process dies or loses its network the next candidate can lead. 0 is the
-    ///   default of 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
+    /// - `ttl`: how long after this process dies or loses its network the next candidate can lead. 0 is the default of
+    ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
-    /// The call waits without limit for other leaders; each single request has the client's request timeout. Candidates
+    /// The call waits indefinitely for other leaders; each single request has the client's request timeout. Candidates
     /// of one client compete like candidates on different machines. It costs as much as [`Client::lock`].
     ///
     /// # Errors
     /// - InvalidArgument: `key`, `identity` or `ttl` is invalid. Nothing was sent.
-    /// - Lost: the session expired while waiting, and with it the place in the queue. Call again.
+    /// - Lost: the session expired while waiting, and with it the position in the queue. Call again.
     /// - Unavailable, DeadlineExceeded: etcd is unavailable while the call enters the queue. Once in the queue, it
     ///   keeps waiting as long as the session lives.
     /// - PermissionDenied, Unauthenticated, ResourceExhausted (the store is full): as etcd reports.
@@ -106,7 +106,8 @@ impl Client {
         Ok(Box::pin(async move { candidate.campaign(&client, None).await }))
     }
 
-    /// Takes the leadership of `key` if nobody leads or campaigns for it, else returns None. Never delays a candidate.
+    /// Acquires the leadership of `key` if it has no leader and no candidate, else returns None. Never delays a
+    /// candidate.
     ///
     /// The arguments are those of [`Client::campaign`]. It waits for no other leader; the whole call has the client's
     /// request timeout. It costs as much as [`Client::try_lock`].
@@ -171,7 +172,7 @@ impl Candidate {
     }
 }
 
-/// Checks an identity. NUL is refused because C reads identities as NUL-terminated text.
+/// Checks an identity. NUL is refused because C reads identities as NUL-terminated strings.
 fn check_identity(op: &'static str, identity: &str) -> Result<()> {
     let wrong = |why: String| Err(Error::invalid(op, "identity", why));
     if identity.chars().all(char::is_whitespace) {

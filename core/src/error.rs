@@ -2,7 +2,7 @@
 //!
 //! An [`Error`] contains the operation (`lock.acquire`), the key if there is one, the kind, whether a retry can help,
 //! and whether the request may have been applied although it failed. Callers never need to derive the last two from a
-//! text. Errors never contain secrets.
+//! message. Errors never contain secrets.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -83,7 +83,7 @@ impl ErrorKind {
         Self::ReadOnly,
     ];
 
-    /// The name of the kind, as in the text of an error.
+    /// The name of the kind, as in the message of an error.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::InvalidArgument => "invalid argument",
@@ -117,8 +117,8 @@ impl fmt::Display for ErrorKind {
 
 /// Why an operation failed. Cheap to clone, because several callers may get the same error.
 ///
-/// The text of an error includes the text of its cause. [`source`](StdError::source) therefore returns the cause of
-/// that cause, as [`std::io::Error`] does. So printing the whole chain, as `anyhow` does, prints each cause once.
+/// The message of an error includes that of its cause. [`source`](StdError::source) therefore returns the cause of that
+/// cause, as [`std::io::Error`] does. So printing the whole chain, as `anyhow` does, prints each cause once.
 #[derive(Clone)]
 pub struct Error(Box<Repr>);
 
@@ -167,19 +167,19 @@ impl Error {
         self
     }
 
-    /// Sets the reason in words. It must not contain secrets, because errors are logged.
+    /// Sets the human-readable reason. It must not contain secrets, because errors are logged.
     pub fn with_detail(mut self, detail: impl Into<String>) -> Self {
         self.0.detail = Some(detail.into());
         self
     }
 
-    /// Adds to the reason in words.
+    /// Adds to the human-readable reason.
     pub(crate) fn with_addition(mut self, addition: &str) -> Self {
         let detail = self.0.detail.take().map(|detail| detail + "; ").unwrap_or_default();
         self.with_detail(detail + addition)
     }
 
-    /// Sets the cause, whose text becomes part of this error's text.
+    /// Sets the cause, whose message becomes part of this error's message.
     pub fn with_source(mut self, source: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         self.0.source = Some(Arc::from(source.into()));
         self
@@ -213,7 +213,7 @@ impl Error {
         self.0.key.as_deref()
     }
 
-    /// The reason in words, if there is one.
+    /// The human-readable reason, if there is one.
     #[cfg(feature = "bridge")]
     pub(crate) fn detail(&self) -> Option<&str> {
         self.0.detail.as_deref()
@@ -231,7 +231,8 @@ impl Error {
     }
 }
 
-/// Converts a key to text. It is escaped and shortened, because keys may contain any bytes and may be long.
+/// Converts a key to a printable string. It is escaped and shortened, because keys may contain any bytes and may be
+/// long.
 pub(crate) fn printable(key: &[u8]) -> String {
     const MAX: usize = 200;
     let text: String = String::from_utf8_lossy(key).chars().take(MAX).flat_map(char::escape_debug).collect();
@@ -269,7 +270,7 @@ impl fmt::Debug for Error {
 
 impl StdError for Error {
     fn source(&self) -> Option<&(dyn StdError + 'static)> {
-        // The text of this error already includes its direct cause.
+        // The message of this error already includes its direct cause.
         self.0.source.as_deref()?.source()
     }
 }

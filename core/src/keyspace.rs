@@ -12,7 +12,7 @@ pub(crate) const DEFAULT_PREFIX: &str = "/go-core";
 /// The maximum length of a name (of a lock, an election, a service) in bytes.
 pub(crate) const MAX_NAME: usize = 1024;
 
-/// What the last segment begins with in the key of a contender that shares its lock. Other clients begin it with a hex
+/// The prefix of the last key segment of a contender that shares its lock. Other clients start that segment with a hex
 /// digit.
 pub(crate) const SHARED_MARK: &str = "~";
 
@@ -80,7 +80,7 @@ impl Keyspace {
         self.key([".gocore", "jobs", name])
     }
 
-    /// A key below the client's prefix, so that the user may read it, which nobody writes. Reading it tests the
+    /// A key that is never written. It is below the client's prefix, so that the user may read it. Reading it tests the
     /// connection.
     pub(crate) fn probe(&self) -> String {
         self.key([".gocore", "probe"])

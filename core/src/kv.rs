@@ -16,7 +16,8 @@
 //! error has [`maybe_applied`](crate::Error::maybe_applied) set, and reading the key shows whether it was applied.
 //!
 //! # Cancel safety
-//! Dropping the future of a read has no effect. Dropping the future of a write leaves open whether it was applied.
+//! Dropping the future of a read has no effect. Dropping the future of a write leaves it unknown whether it was
+//! applied.
 
 use std::time::Duration;
 
@@ -133,8 +134,8 @@ impl Kv {
     /// refuses the transaction because it has too many operations or writes a key twice ([`Txn`] lists the limits);
     /// nothing is applied then. Lost if a [guard](Txn::guarded_by) does not hold and the transaction has no other
     /// conditions and no alternative operations. Other conditions that do not hold are not an error:
-    /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in either
-    /// branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
+    /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in
+    /// either branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
         let kind = if txn.writes() { CallKind::Write } else { CallKind::Read };
         let refusal_means_lost = txn.refusal_means_lost();

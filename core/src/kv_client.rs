@@ -24,15 +24,15 @@ pub use self::range::{Order, Range};
 pub(crate) use self::range::{check_key, check_lease};
 pub use self::txn::{Cmp, Compare, Guard, Op, OpResult, Txn, TxnResult};
 
-/// How many keys are read with one request when a range may have any size: first `MIN_PAGE`, and then up to twice as many
-/// each time, as long as they probably have at most `PAGE_BYTES`. Larger pages are faster, because the server counts the
-/// rest of the range for each one.
+/// How many keys are read with one request when a range may have any size: first `MIN_PAGE`, and then up to twice as
+/// many each time, as long as they probably have at most `PAGE_BYTES`. Larger pages are faster, because the server
+/// counts the rest of the range for each one.
 const MIN_PAGE: usize = 1000;
 const MAX_PAGE: usize = 4000;
 const PAGE_BYTES: usize = 1 << 20;
 
-/// How long to wait for the answer to a write before finding out in another way whether it was applied. A write is sent
-/// only once. If the member that received it is frozen, the answer would not come until the request's own deadline,
+/// How long to wait for the response to a write before checking separately whether it was applied. A write is sent only
+/// once. If the member that received it is frozen, the response would not come until the request's own deadline,
 /// although the other members work.
 pub(crate) const WRITE_TIMEOUT: Duration = Duration::from_millis(1500);
 
@@ -55,7 +55,7 @@ pub(crate) struct KvClient {
     /// When all requests must have ended.
     deadline: Deadline,
     op: &'static str,
-    /// Whether requests are still allowed while the client closes. They are, if they release something.
+    /// Whether requests are allowed while the client closes. True for cleanup requests.
     allowed_while_closing: bool,
 }
 
@@ -82,7 +82,7 @@ impl KvClient {
         self
     }
 
-    /// For requests that release something: they are also sent while the client closes.
+    /// For cleanup requests, which are also sent while the client closes.
     pub(crate) fn for_cleanup(mut self) -> Self {
         self.allowed_while_closing = true;
         self
@@ -181,7 +181,7 @@ impl KvClient {
         mut take: impl FnMut(Vec<KeyValue>),
     ) -> Result<Position> {
         let (mut page, cluster) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
-        // With a revision, the header of the answer contains the store's current one instead.
+        // With a revision, the header of the response contains the store's current one instead.
         let revision = if range.revision() == 0 { page.revision } else { range.revision() };
         let malformed = |_| self.malformed("a page of another range");
         while let Some(next) = range.next_page(&page).map_err(malformed)? {
@@ -222,7 +222,7 @@ impl KvClient {
         check_key(self.op, &request.key)?;
         check_lease(self.op, request.lease)?;
         let response = self.call(&request, &request.key, kind).await?;
-        // The request was executed, even if the answer is malformed.
+        // The request was executed, even if the response is malformed.
         let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
         Ok(PutResult { revision, prev_kv: response.prev_kv.map(KeyValue::from) })
     }
@@ -255,24 +255,24 @@ impl KvClient {
         let (writes, (then, otherwise)) = (!kind.is_read(), txn.branches());
         let key = txn.first_key().to_vec();
         let response = self.call_observed(&txn.into_request(), &key, kind, sent).await?;
-        // The request was executed, even if the answer is malformed.
+        // The request was executed, even if the response is malformed.
         let result = self.read_txn(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
         // The caller must not mistake a missing result for an absent key.
         if result.results.len() != if result.succeeded { then } else { otherwise } {
-            return Err(self.malformed("an answer to more or fewer operations").with_maybe_applied(writes));
+            return Err(self.malformed("a response with the wrong number of results").with_maybe_applied(writes));
         }
         Ok(result)
     }
 
     fn read_txn(&self, response: PbTxnResponse, depth: usize) -> Result<TxnResult> {
-        // Only the outermost answer needs a header. No valid answer is nested deeper than its request.
+        // Only the outermost response needs a header. No valid response is nested deeper than its request.
         const MAX_DEPTH: usize = 32;
         let revision = match response.header {
             None if depth > 0 => 0,
             header => self.revision_of(header.as_ref())?,
         };
         if depth > MAX_DEPTH {
-            return Err(self.malformed("an answer nested too deep"));
+            return Err(self.malformed("a response that is nested too deeply"));
         }
         let mut results = Vec::with_capacity(response.responses.len());
         for response in response.responses {
@@ -283,14 +283,14 @@ impl KvClient {
                 }
                 Some(PbTxnOpResponse::ResponseDeleteRange(delete)) => OpResult::Delete(number_deleted(&delete)),
                 Some(PbTxnOpResponse::ResponseTxn(inner)) => OpResult::Txn(self.read_txn(inner, depth + 1)?),
-                None => return Err(self.malformed("an operation without an answer")),
+                None => return Err(self.malformed("an operation without a result")),
             });
         }
         Ok(TxnResult { succeeded: response.succeeded, revision, results })
     }
 
     fn revision_of(&self, header: Option<&PbResponseHeader>) -> Result<i64> {
-        header.map(|header| header.revision).ok_or_else(|| self.malformed("an answer without a header"))
+        header.map(|header| header.revision).ok_or_else(|| self.malformed("a response without a header"))
     }
 
     fn malformed(&self, what: &str) -> Error {

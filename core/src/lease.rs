@@ -65,7 +65,7 @@ impl Client {
 }
 
 /// A lease that is kept alive. It ends when it is released or dropped, when its client is closed, or when it is lost:
-/// etcd could not be reached for the TTL, or the lease was revoked by someone else.
+/// etcd could not be reached for the TTL, or the lease was revoked by another client.
 pub struct Lease {
     lease: lease_client::Lease,
     end: CancellationToken,
@@ -146,7 +146,7 @@ impl Lease {
                 Ok(Ok(confirmed)) if *confirmed == Some(true) => Ok(()),
                 _ => {
                     let error = Error::new(ErrorKind::DeadlineExceeded, "lease.release").with_retryable(false);
-                    Err(error.with_detail("etcd is away: the lease ends by itself after its TTL"))
+                    Err(error.with_detail("etcd is unavailable: the lease expires after its TTL"))
                 }
             }
         };

@@ -1,6 +1,7 @@
-//! Grants leases, keeps them alive and revokes them. `lease.rs` offers this to users; sessions and publishers use it too.
+//! Grants leases, keeps them alive and revokes them. `lease.rs` offers this to users; sessions and publishers use it
+//! too.
 //!
-//! A [`Lease`] has a local deadline and needs no answer to know that it is lost. The server counts the TTL from the
+//! A [`Lease`] has a local deadline and needs no response to know that it is lost. The server counts the TTL from the
 //! arrival of a renewal. We count it from the sending of the renewal, on a clock that also runs while the machine is
 //! suspended, and subtract a margin. So the local deadline always passes before the server expires the lease. The
 //! renewals of many leases share a few streams (`stream.rs`). `renewals.rs` decides without I/O what to send when.
@@ -205,7 +206,7 @@ impl Lease {
         BootTime::from_nanos(self.0.suspect_from.load(Ordering::Acquire))
     }
 
-    /// Wakes those that wait until a renewal is overdue. The task that renews the lease calls this, because a timer for
+    /// Wakes the tasks that wait for an overdue renewal. The task that renews the lease calls this, because a timer for
     /// each of many thousand leases would cost more than their renewals.
     fn notify_overdue(&self) {
         self.0.freshness.notify_waiters();
@@ -264,8 +265,8 @@ impl Lease {
         }
     }
 
-    /// Records the answer to a renewal that was sent at `sent`. Returns false if the answer came too late. A lost lease
-    /// stays lost.
+    /// Records the response to a renewal that was sent at `sent`. Returns false if the response came too late. A lost
+    /// lease stays lost.
     fn confirm(&self, ttl: Ttl, sent: BootTime, now: BootTime) -> bool {
         let until = sent.plus(ttl.duration()).minus(ttl.margin()).as_nanos();
         let held = self.0.held_until.fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
@@ -276,7 +277,7 @@ impl Lease {
         if held.is_ok() {
             self.0.ttl.store(u64::from(ttl.0), Ordering::Relaxed);
             let before = self.0.suspect_from.swap(sent.plus(ttl.duration() / 2).as_nanos(), Ordering::AcqRel);
-            // Not `now`, which is earlier: somebody may have seen since then that the renewal was overdue.
+            // Not `now`, which is earlier: another thread may have seen since then that the renewal was overdue.
             if before <= BootTime::now().as_nanos() {
                 self.0.freshness.notify_waiters();
             }
@@ -284,13 +285,13 @@ impl Lease {
         held.is_ok()
     }
 
-    /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay those who wait.
+    /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay the waiters.
     pub(crate) fn lose(&self, why: &'static str) {
         let expired = BootTime::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
         // The reason is set first, because a task that sees the loss may ask for the reason.
         let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
         self.0.held_until.store(0, Ordering::Release);
-        // Whoever waits for both then sees the loss first.
+        // A task that waits for both then sees the loss first.
         self.0.lost.cancel();
         self.0.freshness.notify_waiters();
         if is_first {

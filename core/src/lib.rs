@@ -72,6 +72,8 @@ mod descriptor;
 pub mod discovery;
 pub mod election;
 mod error;
+#[doc(hidden)]
+pub mod held;
 mod keyspace;
 pub mod kv;
 mod kv_client;

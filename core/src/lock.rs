@@ -27,10 +27,11 @@ use crate::time::Deadline;
 mod contenders;
 pub mod job;
 
-/// The TTL of a lock if the caller gives none: long enough for a network failure to pass, short enough to wait for.
+/// The TTL of a lock if the caller gives none: long enough to survive a short network failure, and short enough for
+/// others to wait.
 pub const DEFAULT_LOCK_TTL: Duration = Duration::from_secs(30);
 
-/// With whom a lock is shared, for [`Client::lock_with`]. The default is the plain, exclusive lock.
+/// How a lock is shared, for [`Client::lock_with`]. The default is the plain, exclusive lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct LockOptions {
@@ -80,18 +81,18 @@ impl Client {
     /// - `key`: the name of the lock, below the client's prefix. Surrounding slashes are trimmed, inner ones kept;
     ///   `jobs` and `jobs/1` are two locks. A name is refused when, after trimming, it is empty or blank (nothing but
     ///   spaces and slashes), contains NUL or is longer than 1 KiB.
-    /// - `ttl`: how long after this process dies or loses its network the next contender can acquire the lock. 0
-    ///   is the default of 30 s; anything else is rounded up to whole seconds, and what the server grants counts.
+    /// - `ttl`: how long after this process dies or loses its network the next contender can acquire the lock. 0 is the
+    ///   default of 30 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
-    /// The call waits without limit for other owners; each single request has the client's request timeout. Two tasks
-    /// of one client exclude each other as two machines do.
+    /// The call waits indefinitely for other owners; each single request has the client's request timeout. Two tasks of
+    /// one client exclude each other as two machines do.
     ///
     /// 1 request, 1 proposal; 2 more of each if this client has held no lock or leadership of the same TTL within the
     /// last TTL. Nothing is sent while it waits.
     ///
     /// # Errors
     /// - InvalidArgument: `key` or `ttl` is invalid. Nothing was sent.
-    /// - Lost: the session expired while waiting, and with it the place in the queue. Call again.
+    /// - Lost: the session expired while waiting, and with it the position in the queue. Call again.
     /// - Unavailable, DeadlineExceeded: etcd is unavailable while the call enters the queue. Once in the queue, it
     ///   keeps waiting as long as the session lives.
     /// - PermissionDenied, Unauthenticated, ResourceExhausted (the store is full): as etcd reports.
@@ -106,7 +107,7 @@ impl Client {
     /// use std::time::Duration;
     ///
     /// let lock = client.lock("jobs/cleanup", Duration::from_secs(10)).await?;
-    /// // Refused by etcd should somebody else own the lock by the time it arrives:
+    /// // etcd refuses this if another client owns the lock by the time it arrives:
     /// lock.put(client.key(["cleanup", "last-run"]), "now").await?;
     /// lock.unlock().await
     /// # }
@@ -117,17 +118,17 @@ impl Client {
 
     /// As [`Client::lock`], for a reader or for one of a limited number of holders.
     ///
-    /// All contenders of a lock are in one queue. Nobody passes an exclusive contender, so writers do not starve. For
-    /// the same reason, a holder that asks for the lock a second time may wait for itself.
+    /// All contenders of a lock are in one queue. No contender overtakes an exclusive one, so writers do not starve.
+    /// For the same reason, a holder that requests the lock a second time may deadlock.
     ///
     /// It costs as much as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and a release
     /// wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one reads it.
     ///
     /// # Errors
-    /// Those of [`Client::lock`]. InvalidArgument if the limit is 0.
+    /// Same as for [`Client::lock`]. InvalidArgument if the limit is 0.
     ///
     /// # Cancel safety
-    /// That of [`Client::lock`].
+    /// Same as for [`Client::lock`].
     ///
     /// # Examples
     /// ```no_run
@@ -160,13 +161,13 @@ impl Client {
         }))
     }
 
-    /// Acquires the lock `key` if nobody holds it or waits for it, else returns None. Never delays a waiter.
+    /// Acquires the lock `key` if it has no holder and no waiter, else returns None. Never delays a waiter.
     ///
     /// The arguments are those of [`Client::lock`]. It waits for no other owner; the whole call has the client's
     /// request timeout. If this client has just dropped the lock, the call waits until that release has finished.
     ///
-    /// 1 request and no proposal if somebody holds the lock or waits for it, else 2 requests and 1 proposal; more for a
-    /// new TTL, as for [`Client::lock`].
+    /// 1 request and no proposal if the lock has a holder or a waiter, else 2 requests and 1 proposal; more for a new
+    /// TTL, as for [`Client::lock`].
     ///
     /// # Errors
     /// - InvalidArgument: `key` or `ttl` is invalid. Nothing was sent.
@@ -183,10 +184,11 @@ impl Client {
         self.try_lock_with(key, ttl, LockOptions::new()).await
     }
 
-    /// As [`Client::try_lock`], with the options of [`Client::lock_with`]. Returns None if that call would have to wait.
+    /// As [`Client::try_lock`], with the options of [`Client::lock_with`]. Returns None if that call would have to
+    /// wait.
     ///
     /// # Errors
-    /// Those of [`Client::try_lock`]. InvalidArgument if the limit is 0.
+    /// Same as for [`Client::try_lock`]. InvalidArgument if the limit is 0.
     ///
     /// # Cancel safety
     /// As for [`Client::lock`].
@@ -247,7 +249,7 @@ impl Lock {
     /// How long the lock stays held if etcd confirms no further renewal. Zero once it is no longer held.
     ///
     /// The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue. A
-    /// program can then end its work in order before the lock is lost.
+    /// program can then stop its work cleanly before the lock is lost.
     pub fn remaining(&self) -> Duration {
         self.owner.remaining()
     }
@@ -291,8 +293,8 @@ impl Lock {
     ///
     /// # Errors
     /// Lost when the lock is not held, according to this client or to etcd. Nothing was written then, unless
-    /// [`maybe_applied`](crate::Error::maybe_applied) is set: the lock was lost while the answer was awaited. Otherwise
-    /// those of a put.
+    /// [`maybe_applied`](crate::Error::maybe_applied) is set: the lock was lost while the response was awaited.
+    /// Otherwise those of a put.
     ///
     /// # Cancel safety
     /// When the future is dropped, the write may or may not be applied.
@@ -303,10 +305,10 @@ impl Lock {
     /// As [`Lock::put`], with a lease or a timeout of its own.
     ///
     /// # Errors
-    /// Those of [`Lock::put`]; NotFound when the lease does not exist.
+    /// Same as for [`Lock::put`]; NotFound when the lease does not exist.
     ///
     /// # Cancel safety
-    /// That of [`Lock::put`].
+    /// Same as for [`Lock::put`].
     pub async fn put_with(
         &self,
         key: impl Into<Vec<u8>>,

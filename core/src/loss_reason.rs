@@ -1,4 +1,4 @@
-//! Why something that was held is lost.
+//! The reasons for losing a lock, a leadership or a lease.
 
 /// Why a lock, a leadership or a lease was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,7 @@
 //! What a client reports about itself: its state and its metrics. `client/client_status.rs` returns them.
 //!
-//! The parts of the client tell a [`Monitor`] what happens. It keeps counters and a list of what is held, and computes the
-//! rest when somebody asks.
+//! The parts of the client report events to a [`Monitor`]. It keeps counters and a list of what is held, and computes
+//! the rest on demand.
 
 use std::sync::{Arc, Mutex};
 
@@ -57,7 +57,7 @@ impl Monitor {
         locked(&self.0.last_error).clone()
     }
 
-    /// What the client holds or follows, in the order in which it began.
+    /// What the client holds or watches, in the order in which it began.
     pub(crate) fn holdings(&self, kind: Kind) -> Vec<HoldingStatus> {
         self.0.holdings.of(kind)
     }

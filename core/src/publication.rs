@@ -7,7 +7,7 @@ use crate::client::Client;
 use crate::error::{Error, Result, printable};
 use crate::publisher::{Plan, Publisher, RegistrationChanges, RegistrationState, Stored};
 
-/// A value that etcd refuses would keep the key from coming back after an outage. etcd's default limit is 1.5 MiB.
+/// A value that etcd refuses would prevent restoring the key after an outage. etcd's default limit is 1.5 MiB.
 const MAX_VALUE: usize = 1 << 20;
 
 pub(crate) fn checked_value(op: &'static str, value: Vec<u8>) -> Result<Vec<u8>> {
@@ -57,7 +57,7 @@ impl Publication {
         self.publisher.state()
     }
 
-    /// The changes of the state. Any number of listeners may have their own.
+    /// The changes of the state. Each call returns an independent subscription.
     pub fn changes(&self) -> RegistrationChanges {
         self.publisher.changes()
     }
@@ -75,7 +75,8 @@ impl Publication {
         self.updating(value.into())?.await
     }
 
-    /// [`Publication::update`] in two steps: the change counts when it returns; the future waits until etcd has it.
+    /// [`Publication::update`] in two steps: the desired state changes before it returns; the future waits until etcd
+    /// has it.
     pub(crate) fn updating(&self, value: Vec<u8>) -> Result<Stored> {
         const OP: &str = "publication.update";
         self.publisher.update(OP, |_| checked_value(OP, value))
@@ -85,7 +86,7 @@ impl Publication {
     /// proposal.
     ///
     /// # Errors
-    /// Those of [`Publication::update`].
+    /// Same as for [`Publication::update`].
     ///
     /// # Cancel safety
     /// Once the future was polled, the key is deleted in the background.
@@ -96,7 +97,7 @@ impl Publication {
     /// Ends the effect of [`Publication::pause`]. 1 request, 1 proposal.
     ///
     /// # Errors
-    /// Those of [`Publication::update`]. If another process has written the key meanwhile, it keeps it.
+    /// Same as for [`Publication::update`]. If another process has written the key meanwhile, it keeps it.
     ///
     /// # Cancel safety
     /// Once the future was polled, the key is written in the background.
@@ -114,7 +115,7 @@ impl Publication {
     ///
     /// # Errors
     /// DeadlineExceeded, within the client's request timeout, when etcd is unavailable: the removal continues in the
-    /// background, and the lease ends by itself after its TTL.
+    /// background, and the lease expires after its TTL.
     ///
     /// # Cancel safety
     /// Once the future was polled, the removal continues in the background, and another call waits for it.

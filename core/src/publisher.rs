@@ -1,7 +1,7 @@
 //! Keeps a key in etcd while its owner lives, and restores it when it disappears. Registered instances and published
 //! keys are both built on this.
 //!
-//! - `status`: what the owner wants, and what has been reached
+//! - `status`: the desired and the actual state
 //! - `ownership`: whether the key in etcd is ours
 //! - `task`: the background task that writes the key
 //! - `removals`: the keys that are being removed
@@ -61,8 +61,9 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has confirmed
-    /// that it could be. `timeout`: None for the client's request timeout. Returns at once if the plan says `background`.
+    /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has
+    /// confirmed that it could be. `timeout`: None for the client's request timeout. Returns at once if the plan says
+    /// `background`.
     ///
     /// # Errors
     /// After an error, the publisher has ended.
@@ -79,7 +80,7 @@ impl Publisher {
             shared.change(|status| status.stop_awaiting_check());
         }
         let Err(error) = stored(shared, shared.subject.op(), 1, deadline).await else { return Ok(()) };
-        // A request in flight is given up before the state changes. Then it is known whether it was sent.
+        // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
         shared.until(|status| status.has_ended().then_some(())).await;
         Err(error.with_maybe_applied(shared.was_sent.load(Ordering::Relaxed)))
@@ -110,14 +111,14 @@ impl Publisher {
         HealthReporter(self.shared.clone())
     }
 
-    /// Replaces the value by what `change` makes of it. The change counts when this returns; the future waits until etcd
-    /// has it.
+    /// Replaces the value with the result of `change`. The desired state changes before this returns; the future waits
+    /// until etcd has it.
     pub(crate) fn update(&self, op: &'static str, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result<Stored> {
         let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
         Ok(self.stored(op, version))
     }
 
-    /// Pauses or resumes. The change counts when this returns; the future waits until etcd has it.
+    /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.
     pub(crate) fn pause(&self, is_paused: bool) -> Stored {
         let op = match is_paused {
             true => self.shared.subject.choose("registration.pause", "publication.pause"),
@@ -146,7 +147,8 @@ impl Publisher {
             }
             let ttl = self.shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
             let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.shared.key).with_retryable(false);
-            Err(error.with_detail(format!("etcd is away: the lease ends by itself, {ttl} s after its last renewal")))
+            Err(error
+                .with_detail(format!("etcd is unavailable: the lease ends by itself, {ttl} s after its last renewal")))
         };
         self.removed.get_or_init(result).clone()
     }

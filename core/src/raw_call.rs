@@ -40,7 +40,7 @@ impl Client {
     /// [`Client::raw_call`] with another timeout than the client's request timeout.
     ///
     /// # Errors
-    /// Those of [`Client::raw_call`].
+    /// Same as for [`Client::raw_call`].
     ///
     /// # Cancel safety
     /// The call may be applied or not.

@@ -1,15 +1,15 @@
 //! Service registration: keeps an instance in etcd while its process lives, and restores it when it disappears.
 //!
-//! The instance is one key under a lease of its own. If the key disappears without the owner's doing (an outage longer
-//! than the TTL, a revoked lease, a deleted key), it is written again under a new lease as soon as etcd answers, with
-//! the newest descriptor, until the owner deregisters it. When another process registers the same id, the newer
-//! registration wins; the older one reports [`RegistrationState::Conflict`] and stops.
+//! The instance is one key under a lease of its own. If the key disappears unexpectedly (an outage longer than the TTL,
+//! a revoked lease, a deleted key), it is written again under a new lease as soon as etcd answers, with the newest
+//! descriptor, until the owner deregisters it. When another process registers the same id, the newer registration wins;
+//! the older one reports [`RegistrationState::Conflict`] and stops.
 //!
 //! Programs that use the Go package `go-core/etcd` register under the same keys, so both discover each other.
 //!
 //! # Costs
-//! `register` is 2 requests and 2 proposals, `update`, `pause`, `resume` and `deregister` 1 each. In between only lease renewals are sent,
-//! one per third of the TTL, as messages on a stream that about 900 registrations share.
+//! `register` is 2 requests and 2 proposals, `update`, `pause`, `resume` and `deregister` 1 each. In between only lease
+//! renewals are sent, one per third of the TTL, as messages on a stream that about 900 registrations share.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -34,8 +34,8 @@ const OP: &str = "registry.register";
 /// Options of a registration. The default is what [`Client::register`] uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RegisterOptions {
-    /// Whether to refuse an id that is already registered, with AlreadyExists, instead of taking it over. If this client
-    /// has just dropped a registration of the id, the new one waits until that is removed.
+    /// Whether to refuse an id that is already registered, with AlreadyExists, instead of taking it over. If this
+    /// client has just dropped a registration of the id, the new one waits until that is removed.
     pub exclusive: bool,
     /// How long the call may take in total. None selects the client's request timeout.
     pub timeout: Option<Duration>,
@@ -54,17 +54,17 @@ impl Client {
     /// Registers an instance of a service and keeps it registered until [`Registration::deregister`].
     ///
     /// - `descriptor`: the instance. Its name, id and address must not be blank, and its id must not contain `/`.
-    /// - `ttl`: how long after this process dies or loses its network others still see the instance. 0 is the
-    ///   default of 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
+    /// - `ttl`: how long after this process dies or loses its network others still see the instance. 0 is the default
+    ///   of 15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// If the id is already registered, this registration takes it over.
     ///
-    /// While etcd is away, it waits until the timeout. [`Client::register_in_background`] does not wait.
+    /// While etcd is unavailable, it waits until the timeout. [`Client::register_in_background`] does not wait.
     ///
     /// # Errors
     /// InvalidArgument for `descriptor` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
     /// PermissionDenied, Unauthenticated, ResourceExhausted as etcd reports. Closed. After an error, whatever was
-    /// written is removed in the background, at the latest when its lease ends.
+    /// written is removed in the background, at the latest when its lease expires.
     ///
     /// # Cancel safety
     /// Safe: when the future is dropped, it deregisters in the background.
@@ -89,10 +89,10 @@ impl Client {
     /// [`Client::register`] with options.
     ///
     /// # Errors
-    /// Those of [`Client::register`]; AlreadyExists when `exclusive` is set and the id is taken.
+    /// Same as for [`Client::register`]; AlreadyExists when `exclusive` is set and the id is taken.
     ///
     /// # Cancel safety
-    /// That of [`Client::register`].
+    /// Same as for [`Client::register`].
     pub async fn register_with(
         &self,
         descriptor: Descriptor,
@@ -104,15 +104,16 @@ impl Client {
 
     /// [`Client::register_with`] for an instance that is listed only while its health check passes.
     ///
-    /// The first check runs before the instance is listed, and this waits for it, for at most half of the timeout. If it
-    /// has passed, the instance is registered when this returns. Otherwise the state is `Paused` until a check passes;
-    /// one request then shows whether the instance could be registered, so that the errors are the same in both cases.
+    /// The first check runs before the instance is listed, and this waits for it, for at most half of the timeout. If
+    /// it has passed, the instance is registered when this returns. Otherwise the state is `Paused` until a check
+    /// passes; one request then shows whether the instance could be registered, so that the errors are the same in both
+    /// cases.
     ///
     /// # Errors
-    /// Those of [`Client::register_with`]; InvalidArgument for a setting of `check`.
+    /// Same as for [`Client::register_with`]; InvalidArgument for a setting of `check`.
     ///
     /// # Cancel safety
-    /// That of [`Client::register`].
+    /// Same as for [`Client::register`].
     pub async fn register_checked(
         &self,
         descriptor: Descriptor,
@@ -123,8 +124,8 @@ impl Client {
         self.registering(descriptor, ttl, options, false, Some(check))?.await
     }
 
-    /// [`Client::register_with`] without waiting: the instance is registered in the background, as soon as etcd answers.
-    /// So a service can start while etcd is away, with a [lazy](crate::ClientConfig::lazy) client.
+    /// [`Client::register_with`] without waiting: the instance is registered in the background, as soon as etcd
+    /// answers. So a service can start while etcd is unavailable, with a [lazy](crate::ClientConfig::lazy) client.
     ///
     /// The state is `Recovering` until the instance is registered. If `options` make it exclusive and the id is taken,
     /// the state becomes `Conflict`. The timeout in `options` is ignored.
@@ -140,10 +141,11 @@ impl Client {
         Ok(Registration(start(self.clone(), self.plan(descriptor, ttl, options, true, None)?, None)))
     }
 
-    /// [`Client::register_in_background`] with a health check. The state is `Recovering` until the first check has ended.
+    /// [`Client::register_in_background`] with a health check. The state is `Recovering` until the first check has
+    /// ended.
     ///
     /// # Errors
-    /// Those of [`Client::register_in_background`]; InvalidArgument for a setting of `check`.
+    /// Same as for [`Client::register_in_background`]; InvalidArgument for a setting of `check`.
     pub fn register_checked_in_background(
         &self,
         descriptor: Descriptor,
@@ -198,7 +200,7 @@ fn start(client: Client, plan: Plan, check: Option<HealthCheck>) -> Publication 
 
 /// A registered instance. It stays registered until it is deregistered or dropped, or its client is closed.
 ///
-/// Dropping it deregisters in the background. A program that ends right afterwards must close its client first.
+/// Dropping it deregisters in the background. A program that exits right afterwards must close its client first.
 pub struct Registration(Publication);
 
 /// What was written from a descriptor can always be read.
@@ -229,7 +231,7 @@ impl Registration {
         self.0.state()
     }
 
-    /// The changes of the state. Any number of listeners may have their own.
+    /// The changes of the state. Each call returns an independent subscription.
     pub fn changes(&self) -> RegistrationChanges {
         self.0.changes()
     }
@@ -263,8 +265,8 @@ impl Registration {
         })
     }
 
-    /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or
-    /// while the program cannot serve. [`Registration::resume`] puts it back. The state becomes `Paused`.
+    /// Removes the instance from discovery, and keeps the registration: for draining before a shutdown, or while the
+    /// program cannot serve. [`Registration::resume`] lists it again. The state becomes `Paused`.
     ///
     /// The lease stays, so that resuming costs one request. An [`update`](Registration::update) meanwhile is kept for
     /// later. Deregistering and closing work as always.
@@ -272,8 +274,8 @@ impl Registration {
     /// 1 request, 1 proposal; none if it is paused already.
     ///
     /// # Errors
-    /// DeadlineExceeded when etcd is unavailable: the instance is removed as soon as etcd answers. Conflict when another
-    /// process has taken over the id. Closed after [`deregister`](Registration::deregister).
+    /// DeadlineExceeded when etcd is unavailable: the instance is removed as soon as etcd answers. Conflict when
+    /// another process has taken over the id. Closed after [`deregister`](Registration::deregister).
     ///
     /// # Cancel safety
     /// Once the future was polled, the instance is removed in the background.
@@ -281,10 +283,10 @@ impl Registration {
         self.0.pause().await
     }
 
-    /// Ends the effect of [`Registration::pause`]. While a [`HealthCheck`] fails, the instance stays out of the lists.
+    /// Ends the effect of [`Registration::pause`]. While a [`HealthCheck`] fails, the instance stays unlisted.
     ///
-    /// 1 request, 1 proposal; none if it is not paused. If the lease has ended meanwhile, because etcd was away for longer
-    /// than the TTL, 1 more of each.
+    /// 1 request, 1 proposal; none if it is not paused. If the lease has ended meanwhile, because etcd was unavailable
+    /// for longer than the TTL, 1 more of each.
     ///
     /// # Errors
     /// Conflict when another process has registered the id meanwhile; it keeps it. DeadlineExceeded when etcd is
@@ -297,8 +299,8 @@ impl Registration {
         self.0.resume().await
     }
 
-    /// [`Registration::pause`] or [`Registration::resume`] in two steps: the change counts when it returns; the future
-    /// waits until etcd has it.
+    /// [`Registration::pause`] or [`Registration::resume`] in two steps: the desired state changes before it returns;
+    /// the future waits until etcd has it.
     pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
         self.0.pausing(is_paused)
     }
@@ -309,7 +311,7 @@ impl Registration {
     ///
     /// # Errors
     /// DeadlineExceeded, within the client's request timeout, when etcd is unavailable: the removal continues in the
-    /// background, and the lease ends by itself after its TTL.
+    /// background, and the lease expires after its TTL.
     ///
     /// # Cancel safety
     /// Once the future was polled, the removal continues in the background, and another call waits for it.

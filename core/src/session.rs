@@ -3,7 +3,7 @@
 //!
 //! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock. Its
 //! mod revision also serves as a fence: every transaction with which a contender enters a queue requires the revision
-//! that we know. When the answer to such a transaction was lost, the record is put again. After that, no older
+//! that we know. When the response to such a transaction was lost, the record is put again. After that, no older
 //! transaction of this session can succeed, so the next read shows its final outcome. (Otherwise a request that is
 //! stuck in a frozen member could be applied much later.)
 //!
@@ -12,7 +12,7 @@
 //! Lost within milliseconds, because the record is watched.
 //!
 //! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, and `deletion.rs` deletes
-//! these, also those that a restore from a backup has brought back.
+//! these, also those that a restore from a backup has recreated.
 //!
 //! # Costs
 //! A new session costs two requests and two proposals (grant, record), one message on the shared watch stream, and a

@@ -58,7 +58,7 @@ impl Process {
         InProcess { process: Some(self), task: Box::pin(task) }.await
     }
 
-    /// Freezes the process for a while. Time goes on, and the network keeps what arrives.
+    /// Freezes the process for a while. Time advances, and the network buffers incoming data.
     pub async fn freeze(self, duration: Duration) {
         locked(&self.0).is_frozen = true;
         tokio::time::sleep(duration).await;

@@ -19,11 +19,11 @@ pub(crate) use tokio::runtime::Handle;
 /// How many writes of background tasks are in flight if a caller waits for them. etcd handles many together faster.
 const MAX_AWAITED: u32 = 256;
 
-/// The same for writes for which nobody waits. Eight clients together still leave room for the requests of others.
+/// The same for writes for which no caller waits. Eight clients together still leave room for the requests of others.
 const MAX_RECOVERIES: u32 = 32;
 
-/// How many contenders of a client enter their queues at the same time. If a slow etcd got more, it would answer them too
-/// late. Then each would raise the fence of the session that they share, and all others would have to begin again.
+/// How many contenders of a client enter their queues at the same time. If a slow etcd got more, it would answer them
+/// too late. Then each would raise the fence of the session that they share, and all others would have to start again.
 const MAX_ENTERING: u32 = 32;
 
 /// The tasks of one client. Clones share them.
@@ -39,7 +39,7 @@ struct Inner {
     tracker: TaskTracker,
     closing: CancellationToken,
     terminated: CancellationToken,
-    /// For requests for which a caller waits, so that these need not wait for the others.
+    /// For requests for which a caller waits, so that background requests do not delay them.
     awaited: ConcurrencyLimit,
     /// For requests that restore or clean up after an outage.
     recoveries: ConcurrencyLimit,
@@ -132,7 +132,7 @@ impl Tasks {
         });
     }
 
-    /// Whether everything was released within the time limit of closing.
+    /// Whether everything was released within the timeout of closing.
     pub(crate) fn released_everything(&self) -> bool {
         !self.0.terminated.is_cancelled()
     }
@@ -149,8 +149,8 @@ impl Tasks {
 }
 
 /// A read that continues when the future that waits for it is dropped. The next call waits for the same read. So a
-/// caller that waits again and again, each time for less than the read takes, gets its result. Dropping this ends the
-/// read, unless it already runs on a thread of its own.
+/// caller that repeatedly times out before the read finishes still gets its result. Dropping this ends the read, unless
+/// it already runs on a thread of its own.
 #[derive(Debug)]
 pub(crate) struct Reading<T>(Option<AbortOnDropHandle<T>>);
 

@@ -2,7 +2,7 @@
 //! `config/file/file_watch.rs` and `bridge/event_stream.rs`.
 //!
 //! There are two clocks. A [`Deadline`] limits the duration of a call and uses tokio's monotonic clock. A [`BootTime`]
-//! tells how long the server still keeps a lease. It uses CLOCK_BOOTTIME, because a lease also expires while this
+//! measures how long the server still keeps a lease. It uses CLOCK_BOOTTIME, because a lease also expires while this
 //! machine is suspended, and CLOCK_MONOTONIC stops then.
 
 use std::future::Future;
@@ -10,7 +10,8 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
-/// A timer that fires later than this shows that this process gets too little CPU time. The peer is not to blame.
+/// A timer that fires later than this shows that this process gets too little CPU time. A timeout then says nothing
+/// about the peer.
 pub(crate) const MAX_TIMER_DELAY: Duration = Duration::from_millis(250);
 
 /// The point in time by which a call must have ended. It is absolute, so that connecting, retries and waiting all
@@ -22,13 +23,13 @@ tokio::task_local! {
     static OF_CALLER: Deadline;
 }
 
-/// The deadline passed before the answer came.
+/// The deadline passed before the response came.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("deadline exceeded")]
 pub(crate) struct Elapsed;
 
 impl Deadline {
-    /// No limit, for calls that wait for other clients.
+    /// No deadline, for calls that wait for other clients.
     pub(crate) const NEVER: Deadline = Deadline(None);
 
     /// The deadline that the caller has set for the current task with [`serve`](Self::serve), if any.
@@ -36,14 +37,14 @@ impl Deadline {
         OF_CALLER.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
     }
 
-    /// Runs `work`, which can learn this deadline and so return an error that says what it was waiting for. It does not
+    /// Runs `work`, which can read this deadline and so return an error that says what it was waiting for. It does not
     /// end `work`.
     #[cfg(feature = "bridge")]
     pub(crate) fn serve<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
         OF_CALLER.scope(self, work)
     }
 
-    /// The deadline after `duration`. A duration that is too large for the clock means no limit.
+    /// The deadline after `duration`. A duration that is too large for the clock means no deadline.
     pub(crate) fn after(duration: Duration) -> Self {
         Self(Instant::now().checked_add(duration))
     }
@@ -56,7 +57,7 @@ impl Deadline {
         }
     }
 
-    /// The remaining time. None means no limit; zero means that the deadline has passed.
+    /// The remaining time. None means no deadline; zero means that the deadline has passed.
     pub(crate) fn remaining(self) -> Option<Duration> {
         self.0.map(|at| at.saturating_duration_since(Instant::now()))
     }
@@ -192,7 +193,7 @@ impl Backoff {
     }
 }
 
-/// The time that people use. It can be set back, so it only measures the age of files.
+/// The wall-clock time. It can be set back, so it only measures the age of files.
 pub(crate) fn wall_clock() -> SystemTime {
     SystemTime::now()
 }
@@ -202,7 +203,7 @@ pub(crate) fn wall_clock_since(then: SystemTime) -> Duration {
     wall_clock().duration_since(then).unwrap_or_default()
 }
 
-/// Seconds since 1970, only for people to read in a record. No decision depends on it.
+/// Seconds since 1970, only for display in a record. No decision depends on it.
 pub(crate) fn unix_seconds() -> u64 {
     wall_clock_since(SystemTime::UNIX_EPOCH).as_secs()
 }

@@ -1,5 +1,5 @@
-//! A local copy of a range of keys that a background task keeps up to date. Service views and views of keys are both built
-//! on this; they differ in the content that they make of the watch's updates.
+//! A local copy of a range of keys that a background task keeps up to date. Service views and views of keys are both
+//! built on this; they differ in the content that they derive from the watch's updates.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ pub(crate) trait Content {
     fn len(&self) -> usize;
 }
 
-/// Starts to watch `range`. The writer belongs into a task. `op` and `key` are for errors.
+/// Starts to watch `range`. The writer must run in a task. `op` and `key` are for errors.
 pub(crate) fn open<C>(
     client: &Client,
     op: &'static str,
@@ -64,7 +64,7 @@ pub(crate) fn open<C>(
     (Writer { watch, content: sender, op }, reader)
 }
 
-/// The side of a view that its task has. It does not keep the client alive.
+/// The writing half of a view, owned by its task. It does not keep the client alive.
 pub(crate) struct Writer<C> {
     watch: Watch,
     content: watch::Sender<C>,
@@ -87,7 +87,7 @@ impl<C> Writer<C> {
         &self.watch
     }
 
-    /// Changes the content and its staleness together. Readers are locked out meanwhile.
+    /// Changes the content and its staleness together. Readers are blocked meanwhile.
     pub(crate) fn publish(&self, change: impl FnOnce(&mut C)) {
         self.content.send_modify(|content| {
             change(content);
@@ -96,7 +96,7 @@ impl<C> Writer<C> {
     }
 }
 
-/// The side of a view that its owner has. It keeps the client alive. Dropping it ends the task.
+/// The reading half of a view. It keeps the client alive. Dropping it ends the task.
 pub(crate) struct Reader<C> {
     content: watch::Receiver<C>,
     staleness: Staleness,

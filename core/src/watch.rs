@@ -1,7 +1,7 @@
 //! Resilient watches. Every capability that waits for changes uses them.
 //!
 //! A [`Watch`] yields the changes of a range in revision order, without duplicates, and without gaps for a consumer
-//! that keeps up. It resumes after any failure, with jittered back-off, until it is dropped. Its buffer is bounded. A
+//! that keeps up. It resumes after any failure, with jittered backoff, until it is dropped. Its buffer is bounded. A
 //! slow consumer gets only the newest change of each key, marked as coalesced. If it is slower still, it gets an
 //! [`Update::Resync`], as after a compaction or a restore of the cluster. Changes are never lost silently, and a slow
 //! consumer never delays other watches.
@@ -194,10 +194,10 @@ impl Watches {
 }
 
 impl Update {
-    /// Whether this update of a single key's watch shows that the key is gone, or that its incarnation with the create
-    /// revision `created` is gone. A put that changes only the mod revision belongs to the same incarnation. Neither a
-    /// coalesced event nor a snapshot can hide a new incarnation, because it has another create revision. A member that
-    /// lags may still report the end of an earlier incarnation, which is ignored.
+    /// Whether this update of a single key's watch shows that the key is gone, or that its generation with the create
+    /// revision `created` is gone. A put that changes only the mod revision belongs to the same generation. Neither a
+    /// coalesced event nor a snapshot can hide a new generation, because it has another create revision. A member that
+    /// lags may still report the end of an earlier generation, which is ignored.
     pub(crate) fn shows_end(&self, created: Option<i64>) -> bool {
         match self {
             Update::Events { changes, .. } => changes.iter().any(|change| match change {

@@ -1,6 +1,6 @@
 //! The messages that are sent to etcd (the part of its rpc.proto that this crate uses) and the method of each.
 //!
-//! They are defined here because most request types of etcd-client are private. The answers are etcd-client's types,
+//! They are defined here because most request types of etcd-client are private. The responses are etcd-client's types,
 //! except for those that arrive in large numbers.
 
 use etcd_client::proto::{
@@ -30,24 +30,24 @@ pub(crate) trait Request: Message {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Method {
     pub(crate) path: &'static str,
-    /// The maximum size of an answer in bytes.
+    /// The maximum size of a response in bytes.
     pub(crate) max_response: usize,
 }
 
 impl Method {
-    /// A method with short answers.
+    /// A method with short responses.
     const fn new(path: &'static str) -> Self {
         Self { path, max_response: 4 << 20 }
     }
 
-    /// A method whose answers contain keys and values.
+    /// A method whose responses contain keys and values.
     const fn reading(path: &'static str) -> Self {
         Self { path, max_response: MAX }
     }
 }
 
-/// The limit for answers that contain keys and values. It is more than a large prefix or a watch that catches up needs.
-/// Without a limit, a faulty server could make this process allocate memory without end.
+/// The limit for responses that contain keys and values. It is more than a large prefix or a watch that catches up
+/// needs. Without a limit, a faulty server could make this process allocate memory without bound.
 pub(crate) const MAX: usize = 1 << 30;
 
 #[derive(Clone, PartialEq, Message)]
@@ -284,7 +284,7 @@ impl Request for AuthenticateRequest {
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct MemberListRequest {
-    /// Whether the answer must be up to date. If false, a member answers from its own state, which may be old. Before
+    /// Whether the response must be up to date. If false, a member answers from its own state, which may be old. Before
     /// etcd 3.5, members always do that.
     #[prost(bool, tag = "1")]
     pub(crate) linearizable: bool,

@@ -1,5 +1,5 @@
 //! Checks the arguments of a call before it starts. The C library and the Python package start calls in the background
-//! and get the result later. An error that can be detected without asking etcd (an invalid name or identity, a closed
+//! and get the result later. An error that can be detected without a request (an invalid name or identity, a closed
 //! client) is returned at once.
 
 use std::sync::Arc;
@@ -100,7 +100,7 @@ pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<J
     Ok(async move { client.jobs().await })
 }
 
-/// The lock of a run, for a handle of its own.
+/// The lock of a run, for a separate handle.
 pub fn lock_of_run(run: &Run) -> Arc<Lock> {
     run.shared_lock()
 }
@@ -150,7 +150,8 @@ pub fn checked_update(
     registration.updating(update)
 }
 
-/// [`Registration::pause`] or [`Registration::resume`]. The wish counts when this returns; the future does the rest.
+/// [`Registration::pause`] or [`Registration::resume`]. The desired state changes before this returns; the future does
+/// the rest.
 pub fn begun_pause(
     registration: &Registration,
     is_paused: bool,
@@ -172,7 +173,7 @@ pub fn checked_publish(
     kv.publishing(key, value, ttl, options)
 }
 
-/// [`Publication::update`]. The change counts when this returns; the future does the rest.
+/// [`Publication::update`]. The desired state changes before this returns; the future does the rest.
 ///
 /// # Errors
 /// InvalidArgument.

@@ -1,7 +1,7 @@
 //! The events of a watch or an observation, for a consumer in the other language.
 //!
 //! There is no additional buffer: events stay where the core bounds and coalesces them until the consumer takes them.
-//! The consumer takes until nothing is left, and then waits until there is something again: in a task
+//! The consumer takes until nothing is left, and then waits until there are events again: in a task
 //! ([`EventStream::ready`]), on its own thread ([`EventStream::wait_timeout`]), or by requesting one notification
 //! ([`EventStream::wait`]). One task sends these for as long as the stream exists ([`EventStream::notify_loop`]), so
 //! requesting one wakes no thread.
@@ -24,7 +24,7 @@ use crate::sync::locked;
 /// Events for one consumer. Dropping it ends their source.
 pub struct EventStream<E> {
     state: Mutex<State<E>>,
-    /// Notified when the source may have something, whoever polled it last.
+    /// Notified when the source may have an event, whichever thread polled it last.
     woken: Arc<Woken>,
     op: &'static str,
     /// The source may use timers and spawn tasks wherever it is polled. Dropped after the source.
@@ -89,7 +89,7 @@ impl<E> EventStream<E> {
         self.until(|state, op| state.is_ready(op)).await;
     }
 
-    /// As [`ready`](Self::ready), but blocks this thread, for at most `timeout`. Returns whether there is something.
+    /// As [`ready`](Self::ready), but blocks this thread, for at most `timeout`. Returns whether it is ready.
     pub fn wait_timeout(&self, timeout: Duration) -> bool {
         let _context = self.runtime.handle().enter();
         let (began, waker) = (Instant::now(), Waker::from(Arc::new(Unpark(thread::current()))));

@@ -36,7 +36,7 @@ pub fn renamed(error: Error, op: &'static str) -> Error {
     error.with_op(op)
 }
 
-/// The same error for a write that may have been applied, because it was given up while in flight.
+/// The same error for a write that may have been applied, because it was cancelled while in flight.
 pub fn maybe_applied(error: Error) -> Error {
     error.with_maybe_applied(true)
 }

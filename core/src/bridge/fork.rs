@@ -2,7 +2,7 @@
 //! locked forever.
 //!
 //! Therefore every entry point compares two numbers before it takes a lock: the generation in which the handle was
-//! made and the current one, which `pthread_atfork` increments in the child. Handles of the parent are unusable in
+//! created and the current one, which `pthread_atfork` increments in the child. Handles of the parent are unusable in
 //! the child: calls return WrongContext, and dropping a handle leaks it, because its resources belong to the parent.
 //! New handles work.
 
@@ -16,7 +16,7 @@ use crate::error::{Error, ErrorKind, Result};
 
 static GENERATION: AtomicU64 = AtomicU64::new(1);
 
-/// Identifies the process in which something was made, by the number of forks before it.
+/// Identifies the process in which a value was created, by the number of forks before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Generation(u64);
 
@@ -62,7 +62,7 @@ unsafe extern "C" fn in_child() {
     GENERATION.fetch_add(1, Ordering::AcqRel);
 }
 
-/// A value that belongs to the process in which it was made. Dropping it in a forked child leaks it.
+/// A value that belongs to the process in which it was created. Dropping it in a forked child leaks it.
 #[derive(Debug)]
 pub struct ForkGuarded<T> {
     value: ManuallyDrop<T>,

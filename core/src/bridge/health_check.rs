@@ -6,7 +6,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::error::Result;
 use crate::registry::HealthCheck;
 
-/// Asks for one check.
+/// A request to run one check.
 #[derive(Debug)]
 pub struct CheckRequest(oneshot::Sender<std::result::Result<(), String>>);
 
@@ -30,7 +30,7 @@ pub fn health_check() -> (HealthCheck, impl Stream<Item = Result<CheckRequest>> 
             drop(requests.send(CheckRequest(reply)).await);
             match outcome.await {
                 Ok(outcome) => outcome,
-                // The consumer also ends when the client closes, which is no failure to log.
+                // The consumer also ends when the client closes, which is not logged as a failure.
                 Err(_) => std::future::pending().await,
             }
         }

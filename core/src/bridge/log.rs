@@ -2,7 +2,7 @@
 //! every listener.
 //!
 //! The subscriber is installed when the first listener is added. It belongs to the copy of `tracing` inside the C or
-//! Python library, which a host written in Rust does not see. A forked child starts without listeners.
+//! Python library, which an application written in Rust does not see. A forked child starts without listeners.
 
 use std::fmt::{self, Write};
 use std::sync::{Arc, Mutex, Once, Weak};
@@ -43,8 +43,8 @@ pub struct LogRecord {
     pub level: LogLevel,
     /// The module that logged it.
     pub target: &'static str,
-    /// The message, followed by its fields as ` name=value`. Never contains a secret. Message and fields are each cut
-    /// at 8 KiB.
+    /// The message, followed by its fields as ` name=value`. Never contains a secret. Message and fields are each
+    /// truncated at 8 KiB.
     pub text: String,
     /// How many bytes of it are the message.
     pub message_length: usize,
@@ -161,7 +161,7 @@ struct Text {
 
 impl Visit for Text {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        // Writing fails where the text is cut; that is not an error.
+        // Writing fails where the string is truncated; that is not an error.
         let _ = match field.name() {
             "message" => write!(self.message, "{value:?}"),
             name => write!(self.fields, " {name}={value:?}"),
@@ -169,7 +169,7 @@ impl Visit for Text {
     }
 }
 
-/// A text with a maximum length. It ends with an ellipsis where it was cut.
+/// A string with a maximum length. It ends with an ellipsis if it was truncated.
 #[derive(Default)]
 struct Truncated {
     text: String,

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 
 use super::fork::Generation;
 
-/// A value that is created again in each process that asks for it.
+/// A value that is created again in each process that uses it.
 #[derive(Debug)]
 pub struct PerProcess<T: 'static>(AtomicPtr<(Generation, T)>);
 

@@ -1,5 +1,5 @@
-//! Queues of the C library and the Python package: the completions of calls for a dispatcher, and the records of the log
-//! for their listener.
+//! Queues of the C library and the Python package: the completions of calls for a dispatcher, and the records of the
+//! log for their listener.
 //!
 //! Each completion belongs to a call in flight, so their number is bounded. A [`Buffer`] has a capacity.
 

@@ -1,5 +1,5 @@
-//! Pauses between runs of a task that is restarted whenever it ends, so that runs that end at once do not use up the
-//! CPU.
+//! Pauses between runs of a task that is restarted whenever it ends, so that runs that exit immediately do not cause a
+//! busy loop.
 
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ fn runtime() -> Runtime {
 }
 
 #[test]
-fn one_runtime_serves_the_process_and_another_begins_after_it_has_ended() {
+fn the_process_shares_one_runtime_and_starts_another_after_its_shutdown() {
     let first = runtime();
     let value = Operation::run(&first, "test", Limit::Default, CancelToken::new(), async { Ok(7) });
     assert_eq!(value.expect("runs"), 7);
@@ -52,7 +52,7 @@ fn an_operation_completes_exactly_once_however_it_ends() {
 }
 
 #[test]
-fn a_campaign_that_runs_out_of_time_says_that_etcd_cannot_be_reached() {
+fn a_campaign_that_times_out_reports_that_etcd_is_unreachable() {
     let runtime = runtime();
     // Nothing listens on this port.
     let config = ClientConfig::new(["127.0.0.1:1"]).lazy(true);
@@ -67,13 +67,13 @@ fn a_campaign_that_runs_out_of_time_says_that_etcd_cannot_be_reached() {
     run(Limit::Never, Box::pin(connect)).expect("lazy");
     let client = client.recv().expect("connected");
     let campaign = async move { client.campaign("e", "a", Duration::from_secs(9)).await.map(drop) };
-    let error = run(Limit::After(Duration::from_secs(2)), Box::pin(campaign)).expect_err("nobody is there");
+    let error = run(Limit::After(Duration::from_secs(2)), Box::pin(campaign)).expect_err("there is no server");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
     assert!(error.to_string().contains("cannot be reached") && error.to_string().contains("127.0.0.1:1"), "{error}");
 }
 
 #[test]
-fn a_completion_that_panics_harms_nobody_else() {
+fn a_completion_that_panics_affects_no_other_operation() {
     let runtime = runtime();
     let log = Log::new(LogLevel::Error);
     log.listen(|| {});
@@ -97,18 +97,18 @@ fn a_panic_becomes_an_error_with_its_message() {
 }
 
 #[test]
-fn a_wake_up_is_outstanding_at_most_once_and_what_was_dropped_is_told() {
+fn at_most_one_wakeup_is_pending_and_dropped_events_are_counted() {
     let buffer = Buffer::new(3);
     assert!(buffer.push(1), "the first wakes");
     assert!(!buffer.push(2) && !buffer.push(3) && !buffer.push(4));
     assert_eq!(buffer.take(2), (vec![2, 3], 1));
-    assert!(!buffer.push(5), "the consumer goes on by itself");
+    assert!(!buffer.push(5), "the consumer continues without a wakeup");
     assert_eq!(buffer.take(10), (vec![4, 5], 0));
     assert!(buffer.push(6), "and is woken again after it saw the end");
 }
 
 #[test]
-fn notices_come_in_batches_and_end_with_the_queue() {
+fn completions_come_in_batches_until_the_queue_is_closed() {
     let notices = CompletionQueue::default();
     assert_eq!(notices.take(Duration::from_millis(1)), Some(vec![]));
     notices.push(1).expect("open");
@@ -123,7 +123,7 @@ fn notices_come_in_batches_and_end_with_the_queue() {
 
 /// Forks a child process, because a forked test process cannot continue.
 #[test]
-fn a_forked_child_is_told_so_and_can_begin_anew() {
+fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
     let runtime = runtime();
     let owned = ForkGuarded::new(Arc::new(()));
     let shared = Arc::clone(owned.peek());
@@ -145,7 +145,7 @@ fn a_forked_child_is_told_so_and_can_begin_anew() {
     let mut status = 0;
     // SAFETY: `status` is ours; the child is ours.
     unsafe { libc::waitpid(pid, &mut status, 0) };
-    assert_eq!(status, 0, "the child's findings");
+    assert_eq!(status, 0, "the child's exit status");
     assert!(owned.get("test").is_ok());
     drop(runtime);
 }

@@ -1,8 +1,8 @@
-//! Tells ThreadSanitizer in which order things happen. It cannot see this itself, because it only knows the locks of the C
-//! library, and Rust has its own.
+//! Tells ThreadSanitizer in which order things happen. It cannot see this itself, because it only knows the locks of
+//! the C library, and Rust has its own.
 //!
-//! A program that was compiled with `-fsanitize=thread` contains the two functions that are called here. In other programs
-//! this does nothing.
+//! A program that was compiled with `-fsanitize=thread` contains the two functions that are called here. In other
+//! programs this does nothing.
 
 use std::ffi::{CStr, c_void};
 use std::ptr::from_ref;

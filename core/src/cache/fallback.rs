@@ -1,4 +1,4 @@
-//! When a program starts with the last known state instead of etcd's answer.
+//! When a program starts with the last known state instead of etcd's response.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::time::Deadline;
 
 /// How long to wait for etcd.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
-/// The same if it has already left another request of this client without an answer for so long. A program that starts one
+/// The wait if another request of this client has already been unanswered for that long. A program that starts one
 /// thing after the other must not wait each time.
 const LATER_WAIT: Duration = Duration::from_millis(100);
 
@@ -23,16 +23,16 @@ pub(crate) struct Cached {
     pub(crate) age: Duration,
 }
 
-/// Either etcd's answer or the last known state.
+/// Either etcd's response or the last known state.
 pub(crate) enum Answer<T> {
     Current(T),
     Cached(Cached),
 }
 
-/// Gives a load, a watch or a view the last known state if etcd's first answer does not come in time.
+/// Gives a load, a watch or a view the last known state if etcd's first response does not come in time.
 #[derive(Debug)]
 pub(crate) struct CacheFallback {
-    /// None if there is no cache, and after an answer.
+    /// None if there is no cache, and after a response.
     range: Option<Handle>,
     was_read: bool,
     /// Both must have passed.
@@ -41,7 +41,7 @@ pub(crate) struct CacheFallback {
 }
 
 impl CacheFallback {
-    /// Only a lazy client begins while etcd is unavailable.
+    /// Only a lazy client starts while etcd is unavailable.
     pub(super) fn new(range: Option<Handle>) -> Self {
         let range = range.filter(|range| range.directory.is_lazy);
         let due = range.as_ref().map_or(Deadline::NEVER, |range| {
@@ -50,15 +50,15 @@ impl CacheFallback {
         Self { range, due: [due, Deadline::after(LATER_WAIT)], reading: Reading::none(), was_read: false }
     }
 
-    /// etcd has answered, or refused to. So the cache is not used.
+    /// etcd has responded, possibly with an error. So the cache is not used.
     pub(crate) fn end(&mut self) {
         if let Some(range) = self.range.take() {
             *locked(&range.directory.due) = None;
         }
     }
 
-    /// Waits until etcd should have answered, and returns the last known state. Does not return if there is none, and not
-    /// a second time.
+    /// Waits until etcd's response is overdue, and returns the last known state. Does not return if there is none, and
+    /// not a second time.
     ///
     /// # Cancel safety
     /// Safe.
@@ -72,8 +72,8 @@ impl CacheFallback {
         }
     }
 
-    /// Waits for an answer of etcd. If it does not come in time, or etcd cannot be reached, returns the last known state,
-    /// if there is one.
+    /// Waits for a response of etcd. If it does not come in time, or etcd cannot be reached, returns the last known
+    /// state, if there is one.
     ///
     /// # Errors
     /// Those of `response`.
@@ -106,7 +106,7 @@ impl CacheFallback {
             Ok(None) => None,
             Ok(Some(cached)) => {
                 let age = cached.age;
-                tracing::warn!(%file, ?age, "etcd does not answer: beginning with the last known state, which may be old");
+                tracing::warn!(%file, ?age, "etcd does not answer: starting with the last known state, which may be old");
                 Some(cached)
             }
             Err(why) => {
@@ -117,9 +117,9 @@ impl CacheFallback {
     }
 }
 
-/// The newest answer that this client has had, or else the content of the file. Blocks on disk I/O.
+/// The newest response that this client has had, or else the content of the file. Blocks on disk I/O.
 fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
-    // The file is read first, because an answer may arrive meanwhile.
+    // The file is read first, because a response may arrive meanwhile.
     let in_file = newest_file(handle);
     let newest = locked(&handle.range.newest).clone();
     match newest {
@@ -131,8 +131,8 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// A manager starts with an answer that it has never seen if that is newer than what it has accepted. If it refuses that
-/// one, it asks for [`last_accepted`].
+/// A manager starts with a response that it has never seen if that is newer than what it has accepted. If it refuses
+/// that one, it asks for [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     let own = read(handle.writer());
     let unseen = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();
@@ -143,7 +143,8 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it. Blocks on disk I/O.
+/// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it. Blocks on disk
+/// I/O.
 pub(super) fn last_accepted(handle: &Handle, after_an_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         Newest::Nothing => handle.directory.is_lazy,

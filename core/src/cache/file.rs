@@ -11,10 +11,10 @@ use super::format::{MAX_BYTES, Owner, checksum, decode, encode};
 use crate::kv_client::Snapshot;
 use crate::time::{wall_clock, wall_clock_since};
 
-/// How old a temporary file must be to be the rest of a program that was killed.
+/// How old a temporary file must be to count as left behind by a killed program.
 const ABANDONED_AGE: Duration = Duration::from_secs(60 * 60);
 
-/// How many characters of the keys are in the name of a file. They are only for people.
+/// How many characters of the keys are in the name of a file. They only make the name readable.
 const MAX_SHOWN: usize = 80;
 
 /// A file with the last known state of one range of keys.
@@ -23,7 +23,7 @@ pub(super) struct CacheFile {
     directory: PathBuf,
     name: String,
     owner: Owner,
-    /// Whether the rest of killed programs was removed.
+    /// Whether the temporary files of killed programs were removed.
     is_clean: AtomicBool,
 }
 
@@ -53,7 +53,7 @@ impl CacheFile {
     pub(super) fn write(&self, snapshot: Snapshot, age: Duration) -> io::Result<()> {
         let content = encode(&self.owner, snapshot);
         if content.len() > MAX_BYTES {
-            // The old content would be wrong for ever.
+            // The old content would be wrong forever.
             self.remove()?;
             let why = format!("{} bytes are more than the limit of {MAX_BYTES}", content.len());
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
@@ -64,7 +64,7 @@ impl CacheFile {
         let mut temporary = tempfile::Builder::new().prefix(&prefix).suffix(".tmp").tempfile_in(&self.directory)?;
         temporary.write_all(&content)?;
         temporary.as_file().set_modified(ago(age))?;
-        // After a power cut, etcd may be away for longest. Without this, the file could then be empty.
+        // Without this, the file could be empty after a power failure, when etcd is most likely to be unavailable.
         temporary.as_file().sync_data()?;
         temporary.persist(self.path())?;
         if !self.is_clean.swap(true, Ordering::Relaxed)
@@ -102,7 +102,7 @@ impl CacheFile {
 
     /// Notes that the content was still the newest `age` ago. Returns false if there is no file.
     pub(super) fn touch(&self, age: Duration) -> io::Result<bool> {
-        // Opening a named pipe would block until somebody writes to it.
+        // Opening a named pipe would block until it has a writer.
         if !self.path().is_file() {
             return Ok(false);
         }
@@ -118,7 +118,7 @@ impl CacheFile {
     /// Why the file cannot be used.
     pub(super) fn read(&self) -> Result<Option<(Snapshot, Duration)>, String> {
         let content = || {
-            // Opening a named pipe would block until somebody writes to it.
+            // Opening a named pipe would block until it has a writer.
             let about = fs::metadata(self.path())?;
             if !about.is_file() {
                 return Err(io::Error::other("it is not a file"));

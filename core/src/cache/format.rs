@@ -4,9 +4,9 @@ use prost::Message;
 
 use crate::kv_client::{KeyValue, Snapshot};
 
-/// What every version begins with.
+/// The prefix of the file in every version.
 const NAME: &[u8] = b"gocore_etcd cache ";
-/// What this version begins with.
+/// The prefix of the file in this version.
 const VERSION: &[u8] = b"gocore_etcd cache 1\n";
 
 /// The maximum size of a file. A larger state is not kept.
@@ -17,7 +17,7 @@ pub(super) const MAX_BYTES: usize = 32 << 20;
 pub(super) struct Owner {
     /// The endpoints and the user. etcd's own id of a cluster is only known once it answers.
     pub(super) cluster: String,
-    /// What all keys begin with.
+    /// The prefix of all keys.
     pub(super) prefix: String,
     /// Whether a configuration manager decides what is kept. A plain source also keeps what a manager has refused.
     pub(super) is_managed: bool,

@@ -1,8 +1,8 @@
-//! Which of two answers of etcd about the same keys is the newer one. No I/O.
+//! Which of two responses of etcd about the same keys is the newer one. No I/O.
 
 use crate::time::BootTime;
 
-/// The revision of an answer, and the times between which etcd gave it.
+/// The revision of a response, and the interval in which etcd produced it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Stamp {
     revision: i64,
@@ -12,13 +12,13 @@ pub(crate) struct Stamp {
 }
 
 impl Stamp {
-    /// For an answer that has just arrived.
+    /// For a response that has just arrived.
     pub(crate) fn new(revision: i64, requested_at: BootTime) -> Self {
         Self { revision, requested_at, received_at: BootTime::now() }
     }
 
-    /// Whether this answer is at least as new as `known`. A lower revision is newer if it was requested after `known` had
-    /// arrived: the cluster was restored in between.
+    /// Whether this response is at least as new as `known`. A lower revision is newer if it was requested after `known`
+    /// had arrived: the cluster was restored in between.
     pub(crate) fn supersedes(&self, known: &Self) -> bool {
         let is_earlier = self.received_at < known.requested_at && self.revision > known.revision;
         self.requested_at > known.received_at || (self.revision >= known.revision && !is_earlier)

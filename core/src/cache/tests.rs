@@ -64,7 +64,7 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
 }
 
 #[tokio::test]
-async fn a_client_that_has_had_an_answer_never_gets_an_older_state() {
+async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     range(&config, &tasks).managed().keep(stamp(1), state(1));
@@ -99,7 +99,7 @@ async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_close
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_write_that_failed_is_made_when_that_is_possible() {
+async fn a_failed_write_is_retried() {
     let directory = tempfile::tempdir().unwrap();
     let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
     std::fs::write(&obstacle, "").unwrap();
@@ -153,7 +153,7 @@ async fn a_program_that_starts_several_things_waits_for_etcd_once() {
 }
 
 #[tokio::test]
-async fn whoever_is_refused_does_not_begin_with_the_last_known_state_then_or_later() {
+async fn a_client_without_permission_never_starts_from_the_cache() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     let cached = range(&config, &tasks);

@@ -1,4 +1,4 @@
-//! The state of a client and its metrics, for the program that has it.
+//! The state of a client and its metrics.
 
 use super::Client;
 use crate::monitoring::{ClientStatus, Kind, Monitor};
@@ -38,8 +38,8 @@ impl Client {
     }
 
     /// The metrics of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).
-    /// Sends no request. Requests through [`Client::raw`] are not counted. [`ClientConfig::metric_label`](crate::ClientConfig::metric_label)
-    /// adds constant labels.
+    /// Sends no request. Requests through [`Client::raw`] are not counted.
+    /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     pub fn metrics(&self) -> String {
         self.monitor().metrics().text(&self.status())
     }

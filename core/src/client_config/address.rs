@@ -59,11 +59,11 @@ impl fmt::Display for Address {
 fn check_host(host: &str) -> Result<(), String> {
     if let Some(inner) = host.strip_prefix('[') {
         let inner = inner.strip_suffix(']').ok_or("the bracket of the IPv6 address is not closed")?;
-        return inner.parse::<Ipv6Addr>().map(drop).map_err(|_| "what stands in brackets is no IPv6 address".into());
+        return inner.parse::<Ipv6Addr>().map(drop).map_err(|_| "the host in brackets is not an IPv6 address".into());
     }
     match host {
         "" => Err("the host is missing".to_string()),
-        _ if host.contains(':') => Err("an IPv6 address must stand in brackets: [::1]:2379".to_string()),
+        _ if host.contains(':') => Err("an IPv6 address must be in brackets: [::1]:2379".to_string()),
         _ if host.len() > 253 => Err("the host is longer than 253 bytes".to_string()),
         _ if !host.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._".contains(&b)) => {
             Err("the host may contain letters, digits, '-', '.' and '_'".to_string())
@@ -86,9 +86,9 @@ pub(super) fn parse_all(endpoints: &[String], tls_is_set: bool, problems: &mut V
         problems.push("endpoints: must not be empty".to_string());
     }
     let mut addresses: Vec<Address> = Vec::with_capacity(endpoints.len());
-    // One text may name several endpoints, with commas as in ETCDCTL_ENDPOINTS or with semicolons as other libraries have
-    // them. A text with an @ is not split: it is refused as a whole, and a password that contains a separator must not be
-    // taken for an endpoint and printed.
+    // One string may list several endpoints, with commas as in ETCDCTL_ENDPOINTS or with semicolons as other libraries
+    // have them. A string with an @ is not split: it is refused as a whole, and a password that contains a separator
+    // must not be taken for an endpoint and printed.
     let each = endpoints.iter().enumerate().flat_map(|(index, text)| {
         let several = if text.contains('@') { vec![text.as_str()] } else { text.split([',', ';']).collect() };
         several.into_iter().map(move |endpoint| (index, endpoint.trim()))

@@ -49,10 +49,10 @@ impl Password {
 /// The content of the file without the line break at its end. Blocks on disk I/O.
 ///
 /// # Errors
-/// Why the file cannot be used. The path is left out, because it may be a password that was given in the wrong place.
+/// Why the file cannot be used. The path is omitted, because it may be a password that was given in the wrong place.
 pub(super) fn read_file(path: &Path) -> Result<Zeroizing<String>, String> {
     let unreadable = |error| format!("password_file: cannot be read: {error}");
-    // Opening a named pipe would block until somebody writes to it.
+    // Opening a named pipe would block until it has a writer.
     if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
         return Err("password_file: is not a file".to_owned());
     }

@@ -34,7 +34,7 @@ fn endpoints_are_read_as_written() {
 }
 
 #[test]
-fn what_is_no_endpoint_is_refused() {
+fn invalid_endpoints_are_refused() {
     let table = [
         ("", "port is missing"),
         ("localhost", "port is missing"),
@@ -83,7 +83,7 @@ fn zero_means_the_default() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_said_at_once() {
+fn all_problems_are_reported_at_once() {
     let config = ClientConfig::new(["nowhere", "localhost:1"])
         .prefix(format!("/{}\0", "x".repeat(1024)))
         .user("", "hush")
@@ -103,7 +103,7 @@ fn everything_that_is_wrong_is_said_at_once() {
         "auto_sync_interval:",
         "keep_alive_interval:",
         "keep_alive_timeout:",
-        "cache_dir: /dev/null is no directory",
+        "cache_dir: /dev/null is not a directory",
     ];
     for field in fields {
         assert!(message.contains(field), "{field} is not named in: {message}");
@@ -112,7 +112,7 @@ fn everything_that_is_wrong_is_said_at_once() {
 }
 
 #[test]
-fn what_is_too_short_is_refused_and_the_shortest_is_not() {
+fn durations_below_the_minimum_are_refused() {
     let (least, less) = (Duration::from_millis(100), Duration::from_micros(99_999));
     let secs = Duration::from_secs;
     ok().auto_sync_interval(Some(least)).keep_alive(secs(5), least).validate().unwrap();
@@ -142,7 +142,7 @@ fn no_secret_is_shown() {
 
 #[cfg(not(feature = "tls"))]
 #[test]
-fn a_build_without_tls_says_so() {
+fn a_build_without_tls_reports_that() {
     for config in [ClientConfig::new(["https://a:1"]), ok().tls(TlsConfig::new())] {
         assert_eq!(config.validate().unwrap_err().kind(), ErrorKind::Unsupported);
     }
@@ -205,7 +205,7 @@ mod with_tls {
         }
     }
 
-    /// Without its first and last lines, the text of a key is no PEM document, but it still contains the key.
+    /// Without its first and last lines, the text of a key is not a PEM document, but it still contains the key.
     #[test]
     fn text_in_the_place_of_a_path_is_never_shown() {
         let (cert, key) = pair();
@@ -259,7 +259,7 @@ mod with_tls {
 }
 
 #[test]
-fn one_text_may_name_several_endpoints() {
+fn one_string_may_list_several_endpoints() {
     for text in [" a:1, http://b:2/ ,a:1", "http://a:1;b:2", "a:1 ; b:2,http://a:1/"] {
         let config = ClientConfig::new([text, "c:3"]);
         let addresses: Vec<_> = config.resolve().unwrap().addresses.iter().map(ToString::to_string).collect();

@@ -1,7 +1,7 @@
-//! TLS settings: the trusted authorities and the client certificate.
+//! TLS settings: the trusted CAs and the client certificate.
 //!
 //! All PEM files are parsed before anything is sent, and an invalid one is an `InvalidArgument` that names it.
-//! Otherwise a CA file without a valid certificate would trust nobody, and the failed handshakes would look like
+//! Otherwise a CA file without a valid certificate would trust no server, and the failed handshakes would look like
 //! network problems.
 
 use std::fmt;
@@ -64,7 +64,7 @@ impl fmt::Debug for Pem {
         match self {
             Self::Bytes(bytes) => write!(f, "Bytes({} bytes)", bytes.len()),
             Self::File(path) if is_path(path) => f.debug_tuple("File").field(path).finish(),
-            Self::File(_) => f.write_str("File(not there)"),
+            Self::File(_) => f.write_str("File(not found)"),
         }
     }
 }
@@ -77,7 +77,7 @@ fn is_path(path: &Path) -> bool {
     path.exists() || is_name
 }
 
-/// TLS settings: the trusted authorities and the client certificate.
+/// TLS settings: the trusted CAs and the client certificate.
 #[derive(Clone, Debug, Default)]
 pub struct TlsConfig {
     ca: Option<Pem>,
@@ -93,10 +93,10 @@ impl TlsConfig {
         Self::default()
     }
 
-    /// The certificates of the authorities to trust, instead of the system's.
+    /// The CA certificates to trust, instead of the system's.
     ///
-    /// The system's authorities come from its certificate store or, where they are set, from the environment variables
-    /// `SSL_CERT_FILE` and `SSL_CERT_DIR`. Set `ca` to depend on neither.
+    /// The system's CA certificates come from its certificate store or, where they are set, from the environment
+    /// variables `SSL_CERT_FILE` and `SSL_CERT_DIR`. Set `ca` to depend on neither.
     pub fn ca(mut self, ca: impl Into<Pem>) -> Self {
         self.ca = Some(ca.into());
         self

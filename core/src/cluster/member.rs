@@ -68,8 +68,8 @@ impl MemberStatus {
     }
 }
 
-/// A status has the alarms of all members among its errors, as `memberID:7 alarm:NOSPACE`. An alarm without an id counts
-/// for every member.
+/// A status has the alarms of all members among its errors, as `memberID:7 alarm:NOSPACE`. An alarm without an id
+/// counts for every member.
 fn alarm_of(member: u64, error: &str) -> Option<String> {
     let field = |name| error.split_once(name).and_then(|(_, rest)| rest.split_whitespace().next());
     let alarm = field("alarm:")?;

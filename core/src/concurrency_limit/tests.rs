@@ -1,6 +1,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use proptest::bool::weighted;
+use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::*;
@@ -9,7 +11,7 @@ use crate::error::{Error, ErrorKind};
 const MAX: u32 = 32;
 
 #[test]
-fn an_outage_leaves_one_in_flight_and_successes_bring_back_the_rest() {
+fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
     let mut state = State::new(MAX);
     let mut pauses = Vec::new();
     while state.limit > 1 {
@@ -32,7 +34,7 @@ fn an_outage_leaves_one_in_flight_and_successes_bring_back_the_rest() {
 }
 
 #[test]
-fn a_failure_that_began_before_the_last_cut_does_not_cut_again() {
+fn concurrent_failures_reduce_the_limit_once() {
     let mut state = State::new(MAX);
     let (first, second) = (state.begin().expect("free"), state.begin().expect("free"));
     state.ended(first, true);
@@ -58,21 +60,21 @@ impl Drop for Running<'_> {
 }
 
 proptest! {
+    /// Work starts more often than it ends, so that the limit is reached.
     #[test]
-    fn the_limit_is_never_exceeded_and_never_zero(steps in proptest::collection::vec((any::<bool>(), any::<bool>()), 1..400)) {
+    fn the_limit_is_never_exceeded_and_never_zero(steps in vec((weighted(0.6), weighted(0.2)), 1..400)) {
         let mut state = State::new(MAX);
         let mut in_flight = Vec::new();
-        for (begins, fails) in steps {
-            if begins {
-                let limit = state.limit;
-                match state.begin() {
-                    Some(reductions) => in_flight.push(reductions),
-                    None => prop_assert!(in_flight.len() as u32 >= limit),
-                }
+        for (starts, fails) in steps {
+            if starts {
+                let has_room = in_flight.len() < state.limit as usize;
+                let started = state.begin();
+                prop_assert_eq!(started.is_some(), has_room, "{} in flight, limit {}", in_flight.len(), state.limit);
+                in_flight.extend(started);
             } else if let Some(reductions) = in_flight.pop() {
                 state.ended(reductions, fails);
-                let free = state.left();
-                prop_assert!(free + in_flight.len() as u32 <= MAX.max(in_flight.len() as u32));
+                // After a reduction, more than the new limit may be in flight. Then no waiter is woken.
+                prop_assert_eq!(state.left(), state.limit.saturating_sub(in_flight.len() as u32));
             }
             prop_assert_eq!(state.in_flight as usize, in_flight.len());
             prop_assert!((1..=MAX).contains(&state.limit));
@@ -81,7 +83,7 @@ proptest! {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_work_gets_its_turn_also_if_some_fails_or_is_dropped() {
+async fn all_work_gets_a_permit_even_if_some_fails_or_is_dropped() {
     let limit = Arc::new(ConcurrencyLimit::new(MAX));
     let (running, most) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
     let tasks: Vec<_> = (0..500_u32)
@@ -93,15 +95,15 @@ async fn all_work_gets_its_turn_also_if_some_fails_or_is_dropped() {
                     tokio::time::sleep(Duration::from_millis(10)).await;
                     if number % 50 == 7 { Err(Error::new(ErrorKind::Unavailable, "test")) } else { Ok(()) }
                 };
-                // Some give up while they wait for their turn.
+                // Some time out while they wait for a permit.
                 let max_wait = Duration::from_millis(if number % 9 == 8 { 15 } else { 600_000 });
                 tokio::time::timeout(max_wait, limit.run(work)).await.is_ok()
             })
         })
         .collect();
     for (number, task) in (0_u32..).zip(tasks) {
-        assert!(task.await.expect("no panic") || number % 9 == 8, "{number} got no turn");
+        assert!(task.await.expect("no panic") || number % 9 == 8, "{number} got no permit");
     }
-    assert!(most.load(Ordering::Relaxed) <= MAX, "{most:?}");
+    assert_eq!(most.load(Ordering::Relaxed), MAX);
     assert_eq!(locked(&limit.state).in_flight, 0);
 }

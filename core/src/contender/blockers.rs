@@ -63,7 +63,7 @@ impl<'a> BlockerWatches<'a> {
                 }
                 Update::Events { changes, .. } => {
                     for change in changes {
-                        // A coalesced put of a new incarnation hides the delete of the old one.
+                        // A coalesced put of a new generation hides the delete of the old one.
                         let created = predecessors.get(change.key());
                         if !matches!(&change, Change::Put { kv, .. } if created == Some(&kv.create_revision)) {
                             predecessors.remove(change.key());

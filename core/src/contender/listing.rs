@@ -1,4 +1,4 @@
-//! Lists who holds a lock or leadership and who waits for it: the contenders' keys, joined with their session records.
+//! Lists the holders and waiters of a lock or leadership: the contenders' keys, joined with their session records.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::SystemTime;
@@ -35,9 +35,9 @@ pub struct Contender {
     pub holds: bool,
     /// Whether it shares the lock with others: a reader, or a contender with a limit above 1.
     pub shared: bool,
-    /// The limit that it has asked for, if that is above 1.
+    /// The limit that it has requested, if that is above 1.
     pub limit: Option<u32>,
-    /// What a candidate campaigns with. Empty for locks. Bytes that are not UTF-8 are replaced.
+    /// The identity of a candidate. Empty for locks. Bytes that are not UTF-8 are replaced.
     pub identity: String,
     /// The fencing token that it has, or will have once it holds.
     pub token: i64,
@@ -53,7 +53,7 @@ pub struct Contender {
     pub since: Option<SystemTime>,
 }
 
-/// The contenders of one name, or of all names, sorted by name and place in the queue.
+/// The contenders of one name, or of all names, sorted by name and position in the queue.
 pub(crate) async fn list(
     kv_client: &KvClient,
     keyspace: &Keyspace,
@@ -115,7 +115,7 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
     contenders
 }
 
-/// The processes behind these leases. Records that are missing, malformed or not permitted are left out.
+/// The processes behind these leases. Records that are missing, malformed or not permitted are omitted.
 async fn processes(kv_client: &KvClient, keyspace: &Keyspace, leases: BTreeSet<i64>) -> Result<HashMap<i64, Process>> {
     let mut processes = HashMap::new();
     for leases in Vec::from_iter(leases).chunks(RECORDS_PER_REQUEST) {

@@ -1,7 +1,7 @@
 //! Decides which earlier contenders a contender must wait for. No I/O.
 //!
 //! No contender can enter before one that is already in the queue. So the set of its predecessors only shrinks, and a
-//! contender that once had nobody to wait for holds the lock until it leaves.
+//! contender that once had no predecessor to wait for holds the lock until it leaves.
 
 use std::cmp::Reverse;
 
@@ -9,10 +9,10 @@ use crate::error::{Error, Result};
 use crate::keyspace::{SHARED_MARK, only_segment, prefix_end};
 use crate::kv_client::{KeyValue, Order, Range};
 
-/// With whom a contender shares the lock.
+/// How a contender shares the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// With nobody: a plain lock, a writer or a candidate. It waits for every predecessor.
+    /// Not at all: a plain lock, a writer or a candidate. It waits for every predecessor.
     Exclusive,
     /// A reader. It waits for exclusive predecessors.
     Shared,
@@ -49,7 +49,7 @@ impl Mode {
         }
     }
 
-    /// What the keys of such contenders begin with.
+    /// The key prefix of such contenders.
     pub(super) fn key_prefix(self, queue: &str) -> String {
         match self {
             Self::Exclusive => queue.to_owned(),
@@ -91,7 +91,8 @@ impl Mode {
         }
     }
 
-    /// Whether such a contender holds the lock at this place (0 is the first), with or without an exclusive predecessor.
+    /// Whether such a contender holds the lock at this position (0 is the first), with or without an exclusive
+    /// predecessor.
     pub(super) fn holds_at(self, place: usize, follows_exclusive: bool) -> bool {
         match self {
             Self::Exclusive => place == 0,

@@ -33,7 +33,7 @@ pub(crate) struct Owner {
     _listed: Listed,
 }
 
-/// An ownership as the status of the client shows it.
+/// The entry of an owner in the client's status.
 struct Holding {
     key: String,
     state: Arc<OwnershipState>,
@@ -59,7 +59,7 @@ impl Describe for Holding {
 struct OwnershipState {
     /// Whether it was released or its key was deleted.
     over: AtomicBool,
-    /// Whether the key was deleted by someone else before the lease expired.
+    /// Whether the key was deleted by another client before the lease expired.
     key_gone: AtomicBool,
     /// Whether it was released while it was held.
     released: AtomicBool,
@@ -76,7 +76,7 @@ impl OwnershipState {
     }
 
     /// Records that the key is gone. If the ownership has already ended or the lease is lost, that is the reason, and
-    /// not a delete by someone else.
+    /// not a delete by another client.
     fn key_gone(&self, lease: &Lease) {
         if !self.ended.is_cancelled() && lease.is_held() {
             self.key_gone.store(true, Ordering::Release);
@@ -195,7 +195,7 @@ impl Owner {
             return Error::closed(op).with_key(&self.key);
         }
         let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.why_lost()) {
-            (true, _) => "its key was deleted by somebody else",
+            (true, _) => "its key was deleted by another client",
             (false, Some(why)) => why,
             (false, None) if self.lease.is_held() => "it was released",
             (false, None) => "its TTL has passed",
@@ -216,7 +216,7 @@ impl Owner {
 
     /// Ends the ownership and deletes the key in the background, as dropping the owner does.
     pub(crate) fn release_in_background(&self) {
-        // If it was lost, a later release must still report that. If the mutex is taken, a release is in progress.
+        // If it was lost, a later release must still report that. If the mutex is locked, a release is in progress.
         if self.is_held()
             && let Ok(mut release) = self.release.try_lock()
         {
@@ -250,8 +250,8 @@ impl Owner {
             return release.result.insert(Err(lost)).clone();
         }
         self.state.mark_released();
-        // Set if a delete was sent and its answer was lost. If the key is then gone, our own delete may be the reason,
-        // and sending another one is harmless.
+        // Set if a delete was sent and its response was lost. If the key is then gone, our own delete may be the
+        // reason, and sending another one is harmless.
         let mut uncertain = false;
         loop {
             let (until, kind) = match uncertain {
@@ -305,8 +305,8 @@ impl Drop for Owner {
     }
 }
 
-/// Marks the ownership as lost if someone else deletes the key or creates it again. This is detected at once, except at
-/// the beginning, when etcd needs up to 100 ms to bring the watch up to date.
+/// Marks the ownership as lost if another client deletes the key or creates it again. This is detected at once, except
+/// at the beginning, when etcd needs up to 100 ms to bring the watch up to date.
 async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watches, key: String, revision: i64) {
     let gone = async {
         tokio::time::sleep(WATCH_DELAY).await;
@@ -317,7 +317,7 @@ async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watche
         () = state.ended.cancelled() => {}
         () = gone => {
             state.key_gone(&lease);
-            tracing::warn!(key, "our key was deleted by somebody else: lost");
+            tracing::warn!(key, "our key was deleted by another client: lost");
         }
     }
 }

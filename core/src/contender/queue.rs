@@ -1,5 +1,4 @@
-//! Finds the first contender in a queue, or those that we must wait for. It does not matter which client wrote the
-//! keys.
+//! Finds the first contender in a queue, or those that we must wait for. Any client may have written the keys.
 
 use super::Mode;
 use crate::error::Result;

@@ -54,7 +54,7 @@ impl QueueEntry {
         self.held.as_ref().map(|(session, _)| session).ok_or_else(missing)
     }
 
-    /// Deletes our key if it is still the same incarnation. Returns whether it existed. With `Repeatable`, the request
+    /// Deletes our key if it is still the same generation. Returns whether it existed. With `Repeatable`, the request
     /// may be sent twice, and false may mean that the first copy has deleted the key.
     pub(super) async fn leave(&mut self, kv_client: &KvClient, kind: CallKind) -> Result<bool> {
         let Presence::At(revision) = self.presence else { return Ok(false) };

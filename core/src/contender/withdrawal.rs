@@ -22,7 +22,7 @@ pub(super) const MAX_PAUSE: Duration = Duration::from_secs(1);
 pub(super) enum Presence {
     /// The key is absent, and no earlier request can still put it.
     Absent,
-    /// A transaction that puts the key was sent, but its answer is unknown.
+    /// A transaction that puts the key was sent, but its response is unknown.
     Unknown,
     /// The key was created at this revision.
     At(i64),
@@ -81,7 +81,7 @@ pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str,
                 tracing::debug!(%error, key, "withdrawing a contender failed; trying again");
                 if is_absent && error.kind() == ErrorKind::ResourceExhausted {
                     // A full store does not accept the put that raises the fence. But it does not accept an earlier put
-                    // of the key either, so the time limit starts again.
+                    // of the key either, so the timeout starts again.
                     unsettled_at = BootTime::now().plus(lease.ttl());
                 }
             }
@@ -128,6 +128,6 @@ async fn try_withdraw(
             return raised.map_err(|error| WithdrawError { error, is_absent: true });
         }
     };
-    // If this request is sent twice, a late copy deletes this incarnation of the key or nothing.
+    // If this request is sent twice, a late copy deletes this generation of the key or nothing.
     Ok(kv_client.commit(delete_created_until(key, created), CallKind::Repeatable).await.map(drop)?)
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::Descriptor;
 
-/// `{"id":…,"name":…,"address":…,"metadata":{…}}`; metadata is left out when it is empty.
+/// `{"id":…,"name":…,"address":…,"metadata":{…}}`; metadata is omitted when it is empty.
 pub(super) fn encode(descriptor: &Descriptor) -> String {
     let text = |text: &str| Value::from(text).to_string();
     let Descriptor { name, id, address, metadata } = descriptor;
@@ -64,7 +64,7 @@ impl<'de> Deserialize<'de> for Fields {
                         "address" => &mut found.address,
                         "metadata" => {
                             let metadata: Option<Metadata> =
-                                object.next_value().map_err(|_| A::Error::custom("metadata: not a map of texts"))?;
+                                object.next_value().map_err(|_| A::Error::custom("metadata: not a map of strings"))?;
                             match metadata {
                                 Some(Metadata(more)) if found.metadata.is_empty() => found.metadata = more,
                                 Some(Metadata(more)) => found.metadata.extend(more),
@@ -78,7 +78,7 @@ impl<'de> Deserialize<'de> for Fields {
                         }
                     };
                     let value =
-                        object.next_value().map_err(|_| A::Error::custom(format_args!("{field}: not a text")))?;
+                        object.next_value().map_err(|_| A::Error::custom(format_args!("{field}: not a string")))?;
                     if let Some(LossyString(value)) = value {
                         *known = value;
                     }
@@ -91,8 +91,8 @@ impl<'de> Deserialize<'de> for Fields {
     }
 }
 
-/// The name of a known field, or an empty text. Reading it allocates nothing, because a program may read the instances
-/// of ten thousand processes.
+/// The name of a known field, or an empty string. Reading it allocates nothing, because a program may read the
+/// instances of ten thousand processes.
 struct FieldName(&'static str);
 
 impl<'de> Deserialize<'de> for FieldName {
@@ -122,7 +122,7 @@ fn is_field(field: &str, name: &str) -> bool {
     field == name || field.chars().map(|c| if c == 'ſ' { 's' } else { c.to_ascii_lowercase() }).eq(name.chars())
 }
 
-/// A map of texts, in which null stands for an empty text.
+/// A map of strings, in which null stands for an empty string.
 struct Metadata(BTreeMap<String, String>);
 
 impl<'de> Deserialize<'de> for Metadata {
@@ -133,7 +133,7 @@ impl<'de> Deserialize<'de> for Metadata {
             type Value = Metadata;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a map of texts")
+                f.write_str("a map of strings")
             }
 
             fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Metadata, A::Error> {
@@ -160,7 +160,7 @@ impl<'de> Deserialize<'de> for LossyString {
             type Value = LossyString;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a text")
+                f.write_str("a string")
             }
 
             fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<LossyString, E> {

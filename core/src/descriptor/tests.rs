@@ -10,7 +10,7 @@ fn read(key: &str, value: &[u8]) -> ServiceEntry {
     ServiceEntry::read("discovery.discover", &keyspace(), key.as_bytes(), value)
 }
 
-/// The expected texts were written by encoding/json of Go 1.26.
+/// The expected strings were written by encoding/json of Go 1.26.
 #[test]
 fn instances_are_written_as_go_writes_them() {
     let plain = Descriptor::new("billing", "billing-1", "10.0.0.5:8080");
@@ -54,20 +54,20 @@ fn instances_are_read_as_go_reads_them() {
 }
 
 #[test]
-fn what_is_no_instance_is_told_briefly_and_without_its_text() {
+fn the_error_for_a_malformed_instance_is_short_and_omits_the_value() {
     let secret = "hunter2".repeat(100_000);
     let rows = [
         ("".to_owned(), "not a JSON object"),
         ("null".to_owned(), "not a JSON object"),
         (format!("\"{secret}\""), "not a JSON object"),
-        (format!("{{\"id\":\"{secret}"), "id: not a text"),
-        (r#"{"id":1}"#.to_owned(), "id: not a text"),
-        (r#"{"address":["a"]}"#.to_owned(), "address: not a text"),
-        (format!("{{\"metadata\":\"{secret}\"}}"), "metadata: not a map of texts"),
-        (r#"{"metadata":{"a":1}}"#.to_owned(), "metadata: not a map of texts"),
+        (format!("{{\"id\":\"{secret}"), "id: not a string"),
+        (r#"{"id":1}"#.to_owned(), "id: not a string"),
+        (r#"{"address":["a"]}"#.to_owned(), "address: not a string"),
+        (format!("{{\"metadata\":\"{secret}\"}}"), "metadata: not a map of strings"),
+        (r#"{"metadata":{"a":1}}"#.to_owned(), "metadata: not a map of strings"),
         (r#"{"id":"a"} x"#.to_owned(), "trailing characters"),
         ("{\"x\":".to_owned() + &"[".repeat(1_000_000), "EOF"),
-        ("{\"metadata\":{\"a\":".to_owned() + &"[".repeat(1_000_000), "metadata: not a map of texts"),
+        ("{\"metadata\":{\"a\":".to_owned() + &"[".repeat(1_000_000), "metadata: not a map of strings"),
     ];
     for (value, expected) in rows {
         let why = json::decode(value.as_bytes()).expect_err(expected);
@@ -102,7 +102,7 @@ fn bad_instances_are_refused_by_field_name() {
 }
 
 #[test]
-fn the_name_in_the_value_says_whose_instance_it_is() {
+fn the_name_in_the_value_determines_the_service() {
     for (key, name, id, service) in [
         ("/p/services/a/1", "a", "1", "a"),
         ("/p/services/a/1", "/a/", "1", "a"),
@@ -116,7 +116,7 @@ fn the_name_in_the_value_says_whose_instance_it_is() {
 }
 
 #[test]
-fn what_cannot_be_read_belongs_to_the_name_in_its_key() {
+fn a_malformed_entry_belongs_to_the_service_in_its_key() {
     let elsewhere = Descriptor::new("other", "1", "h:1").to_value();
     let nameless = Descriptor::new("", "a/1", "h:1").to_value();
     for (key, value, service) in [
@@ -135,7 +135,7 @@ fn what_cannot_be_read_belongs_to_the_name_in_its_key() {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read_again(
+    fn instances_round_trip(
         name in "[^/\0]{1,5}", id in "[^/\0]{1,5}", address in ".*\\S", metadata in prop::collection::btree_map(".*", ".*", 0..4)
     ) {
         let instance = Descriptor { name, id, address, metadata };
@@ -169,7 +169,7 @@ fn an_address_that_no_other_machine_can_reach_is_found() {
 }
 
 #[test]
-fn an_address_with_blanks_around_it_is_refused_and_an_entry_without_one_is_malformed() {
+fn an_address_with_surrounding_whitespace_is_refused_and_an_entry_without_one_is_malformed() {
     for address in [" 10.0.0.5:80", "10.0.0.5:80\n", "\u{a0}h:1"] {
         let error = Descriptor::new("a", "1", address).check("registry.register").expect_err("blank");
         assert!(error.to_string().contains("address: "), "{error}");

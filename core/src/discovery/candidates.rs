@@ -1,4 +1,4 @@
-//! The instances that a pick's options accept, and the choice among them. No I/O, and no lock.
+//! The instances that a pick's options accept, and the selection among them. No I/O, and no lock.
 
 use std::cell::LazyCell;
 use std::hash::Hasher;
@@ -31,7 +31,7 @@ struct Group {
     positions: Vec<usize>,
     /// The sum of the weights up to and including each instance. Empty if the shares are equal.
     sums: Vec<f64>,
-    /// Identifies the group's turns.
+    /// Identifies the group's round-robin position.
     number: u64,
 }
 
@@ -46,7 +46,7 @@ impl Candidates {
         let has_weight = |at: &usize| instances[*at].weight() > 0.0;
         let weighted = weighted && accepted.iter().any(has_weight);
         if weighted {
-            // An instance with the weight 0 does not stand in for those that are avoided.
+            // An instance with the weight 0 does not replace those that are avoided.
             accepted.retain(has_weight);
         }
         let (preferred, others) = accepted.iter().partition(|at| prefers(&instances[**at]));
@@ -60,14 +60,14 @@ impl Candidates {
     }
 
     /// The next instance that is not avoided. If all are, they get equal shares: a dead instance with a large weight
-    /// would keep calls from reaching a living one.
+    /// would keep calls from reaching a healthy one.
     pub(super) fn in_turn<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
         let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, turns));
         usable.or_else(|| self.all.next(instances, turns))
     }
 
     /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
-    /// calls that fail go through all instances, and find a living one.
+    /// calls that fail go through all instances, and find a healthy one.
     pub(super) fn by_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
         let usable = self.tiers.iter().find_map(|tier| tier.usable_for(instances, key));
         usable.or_else(|| self.all.members(instances).min_by_key(|instance| instance.health().retry_at()))
@@ -94,7 +94,7 @@ impl Group {
         self.positions.iter().map(|at| &*instances[*at])
     }
 
-    /// The instance whose turn it is, avoided or not.
+    /// The next instance in round-robin order, avoided or not.
     fn next<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
         let last = self.positions.len().checked_sub(1)?;
         let turn = turns.next_in(self.number);
@@ -122,7 +122,7 @@ impl Group {
         })
     }
 
-    /// Each instance draws a number for the key, and the highest one wins (weighted rendezvous hashing).
+    /// Each instance gets a score for the key, and the highest one wins (weighted rendezvous hashing).
     fn usable_for<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(BootTime::now);
         let weight = |instance: &ListedInstance| if self.is_weighted() { instance.weight() } else { 1.0 };
@@ -138,7 +138,7 @@ impl Group {
     }
 }
 
-/// The number that an instance draws for a key: above 0 and below 1, and the same in every process and version.
+/// The score of an instance for a key: above 0 and below 1, and the same in every process and version.
 fn draw(key: &str, id: &str) -> f64 {
     let mut hasher = SipHasher13::new();
     for part in [key.as_bytes(), b"\0", id.as_bytes()] {

@@ -1,4 +1,4 @@
-//! Turns the updates of a watch into events of a service. No I/O.
+//! Converts the updates of a watch into events of a service. No I/O.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -84,7 +84,7 @@ impl InstanceTracker {
             Ok(_) => return self.remove(&kv.key, kv.mod_revision),
             Err(error) if entry.service == self.service || known.is_some() => {
                 if !matches!(known, Some(Entry::Unreadable)) {
-                    tracing::warn!(%error, "an entry of a service cannot be read; for its consumers it is not there");
+                    tracing::warn!(%error, "an entry of a service cannot be read; it is ignored");
                 }
                 let event = self.remove(&kv.key, kv.mod_revision);
                 self.entries.insert(kv.key, Entry::Unreadable);

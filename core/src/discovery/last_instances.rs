@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::listed_instance::ListedInstance;
 use crate::time::BootTime;
 
-/// Instances that lose etcd together leave the list one after another, while their leases end. Those that have left within
-/// this time come back together.
+/// Instances that lose their connection to etcd together leave the list one after another, as their leases expire.
+/// Those that were removed within this time are kept together.
 const GROUP_WINDOW: Duration = Duration::from_secs(30);
 
 /// How many of them are remembered, besides those that the view has shown until now.
@@ -18,7 +18,7 @@ const MAX_REMOVED: usize = 10_000;
 pub(super) struct LastInstances {
     /// For how long an empty list is replaced; zero for never.
     keep_for: Duration,
-    /// The instances that have left the list lately, by their ids.
+    /// The instances that were recently removed from the list, by their ids.
     removed: BTreeMap<String, (BootTime, Arc<ListedInstance>)>,
     /// While the last instances are kept: until when.
     until: Option<BootTime>,
@@ -29,7 +29,7 @@ impl LastInstances {
         Self { keep_for, ..Self::default() }
     }
 
-    /// Until when the last instances are kept; None if the list is that of etcd.
+    /// Until when the last instances are kept; None if the list matches etcd.
     pub(super) fn until(&self) -> Option<BootTime> {
         self.until
     }

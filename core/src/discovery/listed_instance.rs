@@ -8,8 +8,8 @@ use std::time::Duration;
 use crate::descriptor::Descriptor;
 use crate::time::BootTime;
 
-/// How long an instance is avoided after a failure. A dead instance is listed for up to its TTL, 15 s by default, and by
-/// then it is gone.
+/// How long an instance is avoided after a failure. A dead instance is listed for up to its TTL, 15 s by default, and
+/// by then it is gone.
 pub(super) const AVOIDED_FOR: Duration = Duration::from_secs(20);
 
 /// The metadata entry that [`PickOptions::weighted`](super::PickOptions::weighted) reads.
@@ -55,7 +55,7 @@ impl ListedInstance {
                 tracing::warn!(
                     name,
                     id,
-                    "the weight of an instance is no number from 0 to {MAX_WEIGHT}; it counts as 1"
+                    "the weight of an instance is not a number from 0 to {MAX_WEIGHT}; it counts as 1"
                 );
                 1.0
             })
@@ -70,7 +70,7 @@ impl Deref for ListedInstance {
     }
 }
 
-/// Whether callers should avoid an instance. Any number of threads may report and ask at once.
+/// Whether callers should avoid an instance. Any number of threads may use it concurrently.
 #[derive(Debug, Default)]
 pub(super) struct Health {
     /// When the next call may try the instance, on the clock of [`BootTime`]. 0 if calls succeed.
@@ -80,7 +80,7 @@ pub(super) struct Health {
 }
 
 impl Health {
-    /// A call has failed. Returns whether that is new.
+    /// A call has failed. Returns whether the instance was not avoided before.
     pub(super) fn failed(&self, now: BootTime) -> bool {
         self.failures.fetch_add(1, Ordering::SeqCst);
         self.retry_at.swap(now.plus(AVOIDED_FOR).as_nanos(), Ordering::SeqCst) == 0
@@ -91,8 +91,8 @@ impl Health {
         self.failures.load(Ordering::SeqCst)
     }
 
-    /// [`Health::recovered`] for a call that began after this many failures. It has no effect if there was another failure
-    /// since: the call may have had its answer before that.
+    /// [`Health::recovered`] for a call that began after this many failures. It has no effect if there was another
+    /// failure since: the call may have had its response before that.
     pub(super) fn succeeded(&self, failures: u64) -> bool {
         let retry_at = self.retry_at.load(Ordering::SeqCst);
         retry_at != 0
@@ -100,12 +100,12 @@ impl Health {
             && self.retry_at.compare_exchange(retry_at, 0, Ordering::SeqCst, Ordering::SeqCst).is_ok()
     }
 
-    /// Orders avoided instances by their last failure or try, the oldest first.
+    /// Orders avoided instances by their last failure or attempt, the oldest first.
     pub(super) fn retry_at(&self) -> u64 {
         self.retry_at.load(Ordering::Relaxed)
     }
 
-    /// A call has succeeded, or the instance was registered anew. Returns whether it was avoided until now.
+    /// A call has succeeded, or the instance was registered again. Returns whether it was avoided until now.
     pub(super) fn recovered(&self) -> bool {
         self.retry_at.load(Ordering::Relaxed) != 0 && self.retry_at.swap(0, Ordering::Relaxed) != 0
     }

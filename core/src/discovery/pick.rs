@@ -34,7 +34,7 @@ pub struct PickOptions<'a> {
 }
 
 impl<'a> PickOptions<'a> {
-    /// All instances in turn.
+    /// Round robin over all instances.
     pub fn new() -> Self {
         Self::default()
     }
@@ -46,8 +46,8 @@ impl<'a> PickOptions<'a> {
     }
 
     /// Prefers instances whose metadata has this entry, such as those of the caller's zone. Several entries must all
-    /// match. The other instances are the fallback: they are chosen while no preferred one is listed, or all of those are
-    /// avoided.
+    /// match. The other instances are the fallback: they are chosen while no preferred one is listed, or all of those
+    /// are avoided.
     pub fn prefer(mut self, key: &'a str, value: &'a str) -> Self {
         self.prefer.push((key, value));
         self
@@ -59,16 +59,16 @@ impl<'a> PickOptions<'a> {
         self
     }
 
-    /// Chooses the instance by this text instead of in turn (consistent hashing). Every process, in every language,
-    /// chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
+    /// Chooses the instance by this string instead of round robin (consistent hashing). Every process, in every
+    /// language, chooses the same one. When an instance is added or removed, only its own keys move.
     pub fn key(mut self, key: &'a str) -> Self {
         self.key = Some(key);
         self
     }
 
     /// Gives each instance a share of the calls, or of the keys, that is proportional to its metadata entry `weight`: a
-    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the log
-    /// has a warning. An instance with the weight 0 is only chosen if all others have it too.
+    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
+    /// log has a warning. An instance with the weight 0 is only chosen if all others have it too.
     pub fn weighted(mut self, weighted: bool) -> Self {
         self.weighted = weighted;
         self
@@ -84,7 +84,7 @@ impl<'a> PickOptions<'a> {
         Candidates::new(instances, accepts, |instance| has_all(instance, &self.prefer), self.weighted)
     }
 
-    /// The same for options that have the same candidates. None with a filter, whose answers may change.
+    /// The same for options that have the same candidates. None with a filter, whose results may change.
     fn cache_key(&self) -> Option<Vec<u8>> {
         if self.filter.is_some() {
             return None;
@@ -112,10 +112,10 @@ impl fmt::Debug for PickOptions<'_> {
     }
 }
 
-/// The most bytes that the cached candidates of a view take, roughly. Beyond it, the cache is cleared.
+/// The approximate maximum size of a view's cached candidates, in bytes. Beyond it, the cache is cleared.
 const MAX_CACHE_SIZE: usize = 4 << 20;
 
-/// What the picks of one view share.
+/// The state that the picks of one view share.
 #[derive(Debug)]
 pub(super) struct Picker {
     turns: Turns,
@@ -136,7 +136,8 @@ impl Picker {
         Self { turns: Turns::new(), cache: RwLock::default() }
     }
 
-    /// Returns the instances in turn, without those that are avoided. If all are avoided, all are returned.
+    /// Returns the instances in round-robin order, without those that are avoided. If all are avoided, all are
+    /// returned.
     pub(super) fn in_turn<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(BootTime::now);
         let next = || instances.get(self.turns.next_in(0).checked_rem(instances.len())?);

@@ -27,8 +27,8 @@ impl ServiceCall {
         &self.instance
     }
 
-    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
-    /// this call began.
+    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported
+    /// after this call began.
     pub fn succeeded(&self) {
         if self.health.succeeded(self.failures) {
             log_recovery(&self.instance);

@@ -25,11 +25,11 @@ const OP: &str = "discovery.view";
 /// Options of a view. The default is what [`Client::service_view`] uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ViewOptions {
-    /// When no instance is left in etcd, how long the view goes on showing the last ones. Zero for not at all.
+    /// When no instance is left in etcd, how long the view keeps showing the last ones. Zero disables this.
     ///
-    /// For the day on which all instances lose etcd and go on working. Those that have left the list within 30 s before
-    /// count as the last ones, because their leases end one after another. As soon as one is registered again, the list is
-    /// that of etcd.
+    /// This is for an outage in which all instances lose their connection to etcd but keep working. Those that have
+    /// left the list within 30 s before count as the last ones, because their leases expire one after another. As soon
+    /// as one is registered again, the list matches etcd.
     pub keep_last: Duration,
 }
 
@@ -37,7 +37,7 @@ pub struct ViewOptions {
 /// when the last clone is dropped.
 ///
 /// While etcd is unavailable, the list keeps its last content, and [`ServiceView::age`] says how old it is. The
-/// instances themselves may be well, so keep calling them.
+/// instances themselves may be healthy, so keep calling them.
 ///
 /// # Examples
 /// ```no_run
@@ -65,17 +65,18 @@ impl ServiceView {
         to_owned(&self.0.reader.content())
     }
 
-    /// Returns the instances in turn (round robin), sorted by id; None when there are none. No request, and it never
+    /// Returns the instances in round-robin order, sorted by id; None when there are none. No request, and it never
     /// waits.
     ///
-    /// Each thread has its turn, so the instance after a failed call is another one. The turns start at a random
-    /// instance, so that the clients of a fleet do not all call the same instance first. Instances with
+    /// Each thread has its own position, so the instance after a failed call is another one. The rotation starts at a
+    /// random instance, so that the clients of a fleet do not all call the same instance first. Instances with
     /// [reported failures](ServiceView::report_failure) are avoided.
     pub fn pick(&self) -> Option<Descriptor> {
         self.0.picker.in_turn(&self.0.reader.content().instances).map(|instance| Descriptor::clone(instance))
     }
 
-    /// [`ServiceView::pick`] with options: only some instances, by a key, or weighted. None when no instance is accepted.
+    /// [`ServiceView::pick`] with options: only some instances, by a key, or weighted. None when no instance is
+    /// accepted.
     ///
     /// With a key or a filter, it looks at every instance. Otherwise it does so once after each change of the list.
     pub fn pick_with(&self, options: &PickOptions<'_>) -> Option<Descriptor> {
@@ -112,12 +113,12 @@ impl ServiceView {
     }
 
     /// Reports that a call of this instance has failed, because it could not be reached or did not answer. Picks avoid
-    /// it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another
-    /// one every 20 s, until [`ServiceView::report_success`] or until it is registered anew. If all instances are
-    /// avoided, all are returned again.
+    /// it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and
+    /// another one every 20 s, until [`ServiceView::report_success`] or until it is registered again. If all instances
+    /// are avoided, all are returned again.
     ///
-    /// This concerns all clones of this view, and nothing else. It is ignored if the instance is no longer listed at this
-    /// address. No request.
+    /// This affects all clones of this view, and nothing else. It is ignored if the instance is no longer listed at
+    /// this address. No request.
     pub fn report_failure(&self, instance: &Descriptor) {
         if self.health_of(instance, |health| health.failed(BootTime::now())) {
             log_failure(instance);
@@ -125,7 +126,7 @@ impl ServiceView {
     }
 
     /// Reports that a call of this instance has succeeded, which ends the effect of [`ServiceView::report_failure`]. It
-    /// does so even if the call began before the failure; [`ServiceView::call`] tells these cases apart.
+    /// does so even if the call began before the failure; [`ServiceView::call`] distinguishes these cases.
     pub fn report_success(&self, instance: &Descriptor) {
         if self.health_of(instance, Health::recovered) {
             log_recovery(instance);
@@ -147,12 +148,12 @@ impl ServiceView {
     }
 
     /// How long changes may have been missing from the list. It is zero while changes arrive as they happen. While etcd
-    /// is unavailable it counts from the loss of the connection; before the first read, from the creation of the view. If
-    /// the list comes from [`cache_dir`](crate::ClientConfig::cache_dir), it counts from when that was last known to be
-    /// the newest.
+    /// is unavailable it counts from the loss of the connection; before the first read, from the creation of the view.
+    /// If the list comes from [`cache_dir`](crate::ClientConfig::cache_dir), it counts from when that was last known to
+    /// be the newest.
     ///
-    /// If etcd stops answering without closing the connection, that is noticed within 6 s, or 25 s behind its gRPC proxy.
-    /// The age then counts from the last sign of life.
+    /// If etcd stops answering without closing the connection, that is noticed within 6 s, or 25 s behind its gRPC
+    /// proxy. The age then counts from the last message received.
     pub fn age(&self) -> Duration {
         self.0.reader.age()
     }
@@ -164,7 +165,7 @@ impl ServiceView {
     }
 
     /// Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the
-    /// first read, even if there are none. It waits without limit, also while etcd is unavailable.
+    /// first read, even if there are none. It waits indefinitely, also while etcd is unavailable.
     ///
     /// # Errors
     /// Closed when the client was closed. PermissionDenied, Unauthenticated and the like while etcd denies access to
@@ -176,7 +177,7 @@ impl ServiceView {
         self.0.reader.wait_synced(min_instances).await
     }
 
-    /// The future changes of the list. Any number of listeners may have their own.
+    /// The future changes of the list. Each call returns an independent subscription.
     pub fn changes(&self) -> ViewChanges {
         ViewChanges { view: self.clone(), seen: Seen::default() }
     }
@@ -198,7 +199,7 @@ pub struct ViewChanges {
 
 impl ViewChanges {
     /// The first call returns the current instances, sorted by id, as soon as they were read. Each further call waits
-    /// for a change. A slow caller only gets the newest list. It waits without limit.
+    /// for a change. A slow caller only gets the newest list. It waits indefinitely.
     ///
     /// # Errors
     /// Closed when the client was closed; no further change follows. PermissionDenied, Unauthenticated and the like
@@ -218,8 +219,8 @@ fn to_owned(state: &ViewState) -> Vec<Descriptor> {
 
 impl Client {
     /// Creates a live view of the service `name`, under the rules of [`Client::discover`]. It starts to read in the
-    /// background at once; [`ServiceView::wait_synced`] waits for the result. If a lazy client gets no answer within half
-    /// a second, the view begins with the last known instances from its
+    /// background at once; [`ServiceView::wait_synced`] waits for the result. If a lazy client gets no response within
+    /// half a second, the view starts with the last known instances from its
     /// [`cache_dir`](crate::ClientConfig::cache_dir).
     ///
     /// Create one view per service that you call, and keep it: each view is a watch and a copy of the instances. The
@@ -234,7 +235,7 @@ impl Client {
     /// [`Client::service_view`] with options.
     ///
     /// # Errors
-    /// Those of [`Client::service_view`].
+    /// Same as for [`Client::service_view`].
     pub fn service_view_with(&self, name: &str, options: ViewOptions) -> Result<ServiceView> {
         let name = keyspace::name(OP, "name", name)?;
         self.check_open(OP)?;
@@ -252,7 +253,7 @@ struct ViewTask {
     key: String,
     writer: Writer<ViewState>,
     updater: ViewUpdater,
-    /// Has the instances for the next start, in case etcd does not answer then.
+    /// Stores the instances for the next start, in case etcd is unavailable then.
     cache: CachedInstances,
 }
 
@@ -308,7 +309,7 @@ impl ViewTask {
         }
     }
 
-    /// Reports to the cache until when the list was the newest.
+    /// Records in the cache until when the list was current.
     fn confirm(&self) {
         let staleness = self.writer.watch().staleness();
         if staleness.has_snapshot() {

@@ -24,14 +24,14 @@ pub struct ServiceWatch {
 
 impl ServiceWatch {
     /// Returns the next event: first an `Added` event for each current instance, then every change, in the order of
-    /// revisions. It waits without limit, also while etcd is unavailable.
+    /// revisions. It waits indefinitely, also while etcd is unavailable.
     ///
     /// Applying the events in order always gives the correct list of instances. A lost connection or a restart of etcd
     /// loses no event. Some changes can no longer be read: after a compaction while etcd was unavailable, after a
-    /// restore of the cluster, whose revisions start anew, or when a slow consumer has more unread changes than are
+    /// restore of the cluster, whose revisions start again, or when a slow consumer has more unread changes than are
     /// kept, see [`Kv::watch`](crate::Kv::watch). Then the events are the differences between the last known and the
-    /// current instances, so an instance that came and went in the meantime may be left out. Writing an instance again
-    /// without a change gives no event.
+    /// current instances, so an instance that was added and removed in the meantime may be omitted. Writing an instance
+    /// again without a change gives no event.
     ///
     /// # Errors
     /// Closed when the client was closed; no further event follows. PermissionDenied, Unauthenticated and the like when

@@ -9,32 +9,32 @@ use super::listed_instance::ListedInstance;
 /// The fraction of the golden ratio, times 2⁶⁴.
 pub(super) const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 
-/// Whose turn it is.
+/// The round-robin positions.
 ///
-/// Each thread goes through the instances in its own turn. So a thread whose call has failed does not get the same
-/// instance again because other threads have picked meanwhile. The threads begin one instance apart.
+/// Each thread has its own position. So a thread whose call has failed does not get the same instance again because
+/// other threads have picked meanwhile. The threads start one instance apart.
 #[derive(Debug)]
 pub(super) struct Turns {
-    /// Where the next thread begins.
+    /// The start position of the next thread.
     begin: AtomicUsize,
 }
 
-/// How many turns a thread remembers. After more, all begin again, because views and sets of candidates that are gone
-/// stay among them.
+/// How many positions a thread remembers. Beyond that, all are reset, because those of dropped views and candidate sets
+/// are never removed.
 pub(super) const MAX_TURNS: usize = 256;
 
 thread_local! {
-    /// The last turn of each set of candidates of each view.
+    /// The last position in each set of candidates of each view.
     static LAST: RefCell<BTreeMap<u64, usize>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 impl Turns {
-    /// Begins at a random instance, so that the clients of a fleet do not all call the same instance first.
+    /// Starts at a random instance, so that the clients of a fleet do not all call the same instance first.
     pub(super) fn new() -> Self {
         Self { begin: AtomicUsize::new(fastrand::u32(1..) as usize) }
     }
 
-    /// The next turn in the set of candidates with this number, see [`number_of`].
+    /// The next position in the set of candidates with this number, see [`number_of`].
     pub(super) fn next_in(&self, set: u64) -> usize {
         let begin = || self.begin.fetch_add(1, Ordering::Relaxed);
         let next = LAST.try_with(|last| {
@@ -45,7 +45,7 @@ impl Turns {
             let next = last.entry(set.wrapping_add(address(self)));
             *next.and_modify(|turn| *turn = turn.wrapping_add(1)).or_insert_with(begin)
         });
-        // Only in a thread that is ending.
+        // Only in a thread that is exiting.
         next.unwrap_or_else(|_| begin())
     }
 }
@@ -54,8 +54,8 @@ fn address<T>(of: &T) -> u64 {
     std::ptr::from_ref(of) as u64
 }
 
-/// Identifies a set of candidates. Each set has turns of its own. Otherwise, a thread that alternates between two filters
-/// could get the same instance of each again and again.
+/// Identifies a set of candidates. Each set has its own position. Otherwise, a thread that alternates between two
+/// filters could get the same instance of each every time.
 pub(super) fn number_of<'a>(candidates: impl Iterator<Item = &'a ListedInstance>) -> u64 {
     candidates.fold(0, |set: u64, instance| {
         // The shift makes sets differ whose addresses have the same sum.

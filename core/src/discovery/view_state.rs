@@ -15,7 +15,7 @@ use crate::watch::Update;
 pub(super) struct ViewState {
     /// Sorted by id.
     pub(super) instances: Arc<[Arc<ListedInstance>]>,
-    /// While etcd has no instance, until when the last ones are shown; None if the list is that of etcd.
+    /// While etcd has no instance, until when the last ones are shown; None if the list matches etcd.
     pub(super) kept_until: Option<BootTime>,
     pub(super) progress: Progress,
 }

@@ -35,14 +35,14 @@ pub enum CandidacyState {
         token: i64,
     },
     /// It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
-    /// somebody deleted its key. It enters the queue again, at the end, as soon as it can.
+    /// another client deleted its key. It enters the queue again, at the end, as soon as it can.
     Lost,
     /// It has ended, because it resigned or its client was closed. No other state follows.
     Resigned,
 }
 
-/// A candidacy in the background. It enters the queue and leads; when it loses its place or the leadership, it enters
-/// the queue again, until it resigns.
+/// A candidacy in the background. It enters the queue and leads; when it loses its position or the leadership, it
+/// enters the queue again, until it resigns.
 ///
 /// Dropping it ends it in the background, but a leadership obtained from [`Candidacy::leadership`] lives until that is
 /// dropped too. A candidacy keeps its client alive; closing the client resigns.
@@ -104,7 +104,7 @@ impl Client {
     }
 }
 
-/// Campaigns and leads, and campaigns again after each loss. Returns when the leadership was given back.
+/// Campaigns and leads, and campaigns again after each loss. Returns when the leadership was released.
 async fn campaign_and_lead(client: &Client, candidate: &Candidate, status: &watch::Sender<Status>) {
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
     let queued = |place| status.send_modify(|status| status.queued(place));
@@ -131,7 +131,7 @@ async fn campaign_and_lead(client: &Client, candidate: &Candidate, status: &watc
     }
 }
 
-/// Reports the end of the campaigning task, however it ends, and gives a leadership back.
+/// Reports the end of the campaigning task, however it ends, and releases its leadership.
 struct ResignOnDrop(Arc<watch::Sender<Status>>);
 
 impl Drop for ResignOnDrop {
@@ -165,8 +165,8 @@ impl Candidacy {
     /// but between two leaderships it always sees one without leadership.
     ///
     /// # Errors
-    /// Failures that do not pass by themselves (PermissionDenied, Unauthenticated, ResourceExhausted …) are reported
-    /// once while the campaign is tried again; call again for the next change. Closed after `Resigned` was returned.
+    /// Failures that are not transient (PermissionDenied, Unauthenticated, ResourceExhausted …) are reported once while
+    /// the campaign is tried again; call again for the next change. Closed after `Resigned` was returned.
     ///
     /// # Cancel safety
     /// Safe: no change is lost.
@@ -177,8 +177,8 @@ impl Candidacy {
         })
     }
 
-    /// What [`Candidacy::changed`] returns, from now on, for one of any number of consumers. It ends after `Resigned`, and
-    /// does not keep the candidacy alive.
+    /// What [`Candidacy::changed`] returns, from now on, for one of any number of consumers. It ends after `Resigned`,
+    /// and does not keep the candidacy alive.
     #[cfg(feature = "bridge")]
     pub(crate) fn news(&self) -> impl futures_util::Stream<Item = Result<CandidacyState>> + Send + 'static + use<> {
         futures_util::stream::unfold(Changes::of(&self.status), |mut changes| async {
@@ -186,17 +186,17 @@ impl Candidacy {
         })
     }
 
-    /// Ends the candidacy: gives the leadership back, or leaves the queue in the background. It no longer leads as soon
+    /// Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon
     /// as the call begins. Idempotent.
     ///
     /// 1 request, 1 proposal.
     ///
     /// # Errors
     /// Unavailable or DeadlineExceeded, within the client's request timeout, when it led and etcd is unavailable: the
-    /// leadership is then given back in the background, and another call waits for that. Closed.
+    /// leadership is then released in the background, and another call waits for that. Closed.
     ///
     /// # Cancel safety
-    /// Safe once the future was polled: the candidacy ends. Its leadership is given back by another call, or at the
+    /// Safe once the future was polled: the candidacy ends. Its leadership is released by another call, or at the
     /// latest when the candidacy is dropped.
     pub async fn resign(&self) -> Result<()> {
         if let Some(leadership) = self.leadership() {
@@ -218,7 +218,7 @@ impl Candidacy {
 
 impl Drop for Candidacy {
     fn drop(&mut self) {
-        // If somebody else holds this leadership too, it stays until they drop it.
+        // If the caller holds another reference to this leadership, it stays until that is dropped.
         let mut leadership = None;
         self.status.send_modify(|status| leadership = status.take_leadership());
         self.ended.cancel();

@@ -1,4 +1,4 @@
-//! Reading who leads. Any client can do this.
+//! Reads the current leader. Any client can do this.
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
@@ -34,7 +34,7 @@ impl Leader {
 }
 
 impl Client {
-    /// Returns the current leader of `key`, or None when nobody leads. The caller need not be a candidate.
+    /// Returns the current leader of `key`, or None if there is none. The caller need not be a candidate.
     ///
     /// 1 request, 0 proposals; one or two requests more when the oldest key below the election's belongs to a longer
     /// name.

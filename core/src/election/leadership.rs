@@ -56,7 +56,7 @@ impl Leadership {
     /// How long this leadership stays held if etcd confirms no further renewal. Zero once it is no longer held.
     ///
     /// The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue. A
-    /// program can then end its work in order before the leadership is lost.
+    /// program can then stop its work cleanly before the leadership is lost.
     pub fn remaining(&self) -> Duration {
         self.owner.remaining()
     }
@@ -72,9 +72,9 @@ impl Leadership {
         self.owner.ended()
     }
 
-    /// A future that completes when this leadership is no longer held: true if it was lost, false if it was given back
-    /// (by [`Leadership::resign`], by dropping it, by closing the client). For handlers that must not run after an
-    /// ordinary end.
+    /// A future that completes when this leadership is no longer held: true if it was lost, false if it was released
+    /// (by [`Leadership::resign`], by dropping it, by closing the client). For handlers that must not run after a
+    /// normal release.
     ///
     /// # Cancel safety
     /// Safe.
@@ -82,7 +82,7 @@ impl Leadership {
         self.owner.loss()
     }
 
-    /// Why the leadership was lost. None while it is held, and after [`Leadership::resign`] has given it back.
+    /// Why the leadership was lost. None while it is held, and after [`Leadership::resign`] has released it.
     pub fn loss_reason(&self) -> Option<LossReason> {
         self.owner.loss_reason()
     }
@@ -100,7 +100,7 @@ impl Leadership {
     ///
     /// # Errors
     /// Lost when the leadership is not held, according to this client or to etcd. Nothing was written then, unless
-    /// [`maybe_applied`](crate::Error::maybe_applied) is set: the leadership was lost while the answer was awaited.
+    /// [`maybe_applied`](crate::Error::maybe_applied) is set: the leadership was lost while the response was awaited.
     /// Otherwise those of a put.
     ///
     /// # Cancel safety
@@ -112,10 +112,10 @@ impl Leadership {
     /// As [`Leadership::put`], with a lease or a timeout of its own.
     ///
     /// # Errors
-    /// Those of [`Leadership::put`]; NotFound when the lease does not exist.
+    /// Same as for [`Leadership::put`]; NotFound when the lease does not exist.
     ///
     /// # Cancel safety
-    /// That of [`Leadership::put`].
+    /// Same as for [`Leadership::put`].
     pub async fn put_with(
         &self,
         key: impl Into<Vec<u8>>,
@@ -128,13 +128,13 @@ impl Leadership {
     /// Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied
     /// one at a time, in the order of the calls.
     ///
-    /// 1 request, 1 proposal; one more after a proclamation that failed, or when somebody else has written the key.
+    /// 1 request, 1 proposal; one more after a proclamation that failed, or when another client has written the key.
     ///
     /// # Errors
     /// InvalidArgument for `identity`, as for [`Client::campaign`]. Lost when this leadership is no longer held.
     /// Unavailable or DeadlineExceeded, within the client's request timeout, when etcd is unavailable. If
     /// [`maybe_applied`](crate::Error::maybe_applied) is set, others may see the new identity now or later, until the
-    /// next proclamation settles it. An older identity never overwrites a newer one.
+    /// next proclamation replaces it. An older identity never overwrites a newer one.
     ///
     /// # Cancel safety
     /// When the future is dropped, the new identity may or may not be applied, until the next proclamation.
@@ -150,18 +150,18 @@ impl Leadership {
         Ok(())
     }
 
-    /// Gives the leadership back, and the next candidate leads at once. The leadership counts as not held as soon as
-    /// the call begins. Idempotent: a second call returns the result of the first.
+    /// Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the
+    /// call begins. Idempotent: a second call returns the result of the first.
     ///
     /// 1 request, 1 proposal.
     ///
     /// # Errors
     /// Lost when the leadership had been lost before. Unavailable or DeadlineExceeded, within the client's request
-    /// timeout, when etcd is unavailable: the leadership is then given back in the background, and another call waits
-    /// for that.
+    /// timeout, when etcd is unavailable: the leadership is then released in the background, and another call waits for
+    /// that.
     ///
     /// # Cancel safety
-    /// Safe: when the future is dropped, the leadership is given back in the background.
+    /// Safe: when the future is dropped, the leadership is released in the background.
     pub async fn resign(&self) -> Result<()> {
         self.owner.release("election.resign").await
     }
@@ -169,7 +169,7 @@ impl Leadership {
     /// Returns the current leader of this key, which may be this or another candidate: see [`Client::leader`].
     ///
     /// # Errors
-    /// Those of [`Client::leader`].
+    /// Same as for [`Client::leader`].
     ///
     /// # Cancel safety
     /// Safe.
@@ -179,7 +179,7 @@ impl Leadership {
         self.client.leader_of(op, self.key()).await
     }
 
-    /// Observes who leads this key, also after this leadership has ended: see [`Client::observe`].
+    /// Observes the leader of this key, also after this leadership has ended: see [`Client::observe`].
     ///
     /// # Errors
     /// Closed.
@@ -193,7 +193,7 @@ impl Leadership {
         self.owner.mark_released();
     }
 
-    /// Whether the leadership was given back by its holder or by closing the client.
+    /// Whether the leadership was released by its holder or by closing the client.
     pub(crate) fn was_released(&self) -> bool {
         self.owner.was_released()
     }

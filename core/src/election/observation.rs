@@ -1,4 +1,4 @@
-//! Observing who leads: the current leader first, then every change.
+//! Observes the leader: the current leader first, then every change.
 
 use self::candidate_queue::CandidateQueue;
 use super::Leader;
@@ -28,9 +28,9 @@ impl Observation {
     }
 
     /// Whether the observer receives changes as they happen, like
-    /// [`WatchUpdate::Connected`](crate::WatchUpdate::Connected) for a watch. False before the first answer, and while
-    /// etcd is unavailable or denies access, and after the client was closed; somebody else may lead by then. Changes since
-    /// the last call of [`Observation::next`] are still returned by the next call.
+    /// [`WatchUpdate::Connected`](crate::WatchUpdate::Connected) for a watch. False before the first response, and
+    /// while etcd is unavailable or denies access, and after the client was closed; the leader may have changed by
+    /// then. Changes since the last call of [`Observation::next`] are still returned by the next call.
     pub fn is_current(&self) -> bool {
         self.current()()
     }
@@ -46,7 +46,7 @@ impl Observation {
     /// leader. A proclamation is a change with the same token.
     ///
     /// Leaders are returned in the order in which they led. Leaders that no longer lead may be skipped if the caller
-    /// was slow or etcd was unavailable. The call waits without limit, also while etcd is unavailable.
+    /// was slow or etcd was unavailable. The call waits indefinitely, also while etcd is unavailable.
     ///
     /// # Errors
     /// - Closed: the client was closed. No further change follows.
@@ -72,7 +72,7 @@ impl Observation {
 }
 
 impl Client {
-    /// Observes who leads `key`. The caller need not be a candidate, and the election need not have had one.
+    /// Observes the leader of `key`. The caller need not be a candidate, and the election need not have had one.
     ///
     /// The first observer or watch of a client opens a stream that later ones share. Each observer then costs one read
     /// per 1,000 candidates, and one message whenever a candidate joins, proclaims or leaves. It keeps the candidates'

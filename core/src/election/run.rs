@@ -17,10 +17,10 @@ impl Client {
     /// - `work`: receives the leadership, for its token, guarded writes and `proclaim`. If it returns
     ///   `ControlFlow::Continue(())`, this call resigns, lets others lead and campaigns again. If it returns
     ///   `ControlFlow::Break(value)`, this call resigns and returns `value`. Work that resigns the leadership itself is
-    ///   not stopped. There is no pause after `Continue`, and each turn costs two proposals, so work that finds nothing
-    ///   to do should wait before it returns.
+    ///   not stopped. There is no pause after `Continue`, and each round costs two proposals, so work that finds
+    ///   nothing to do should wait before it returns.
     ///
-    /// The call waits without limit for other leaders. When a campaign fails because etcd is unavailable or the session
+    /// The call waits indefinitely for other leaders. When a campaign fails because etcd is unavailable or the session
     /// was lost, it is tried again after a pause of at most 2 s.
     ///
     /// For work that uses `?` there is [`Client::run_as_leader_fallible`].
@@ -90,7 +90,7 @@ impl Client {
     /// Those of the work, and those of [`Client::run_as_leader`].
     ///
     /// # Cancel safety
-    /// That of [`Client::run_as_leader`].
+    /// Same as for [`Client::run_as_leader`].
     ///
     /// # Examples
     /// ```no_run
@@ -150,7 +150,7 @@ impl Client {
         while let Err(error) = leadership.resign().await {
             tracing::debug!(%error, key = candidate.key, "resigning after the work failed");
             match error.kind() {
-                // The work is done, so its value is returned; the leadership is given back in the background.
+                // The work is done, so its value is returned; the leadership is released in the background.
                 _ if flow.is_break() => break,
                 ErrorKind::Lost => break,
                 // While our own key exists, a new campaign would queue behind it.

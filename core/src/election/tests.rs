@@ -2,7 +2,7 @@ use super::*;
 use crate::error::ErrorKind;
 
 #[test]
-fn an_identity_is_any_text_that_is_not_blank_and_has_no_nul() {
+fn an_identity_is_any_string_that_is_not_blank_and_has_no_nul() {
     for good in ["a", " a ", "10.0.0.7:8080", "line\nline", "\u{1}\u{7f}\u{fffd}", "ä€𝄞", "/", "\u{200b}"] {
         assert!(check_identity("op", good).is_ok(), "{good:?}");
     }

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_text_names_operation_kind_key_and_what_may_have_happened() {
+fn the_message_has_the_operation_the_kind_the_key_and_the_flags() {
     let error = Error::new(ErrorKind::DeadlineExceeded, "lock.acquire")
         .with_key("/go-core/locks/a")
         .with_maybe_applied(true)

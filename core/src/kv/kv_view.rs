@@ -14,8 +14,8 @@ mod key_map;
 
 const OP: &str = "kv.view";
 
-/// A local copy of a range of keys. Cheap to clone; clones share one view. It keeps its client alive and ends when the last
-/// clone is dropped.
+/// A local copy of a range of keys. Cheap to clone; clones share one view. It keeps its client alive and ends when the
+/// last clone is dropped.
 ///
 /// It always shows the range as it was at one revision. While etcd is unavailable, it keeps its last content, and
 /// [`KvView::age`] says how old that is.
@@ -23,13 +23,15 @@ const OP: &str = "kv.view";
 pub struct KvView(Arc<Reader<KeyMap>>);
 
 impl Kv {
-    /// Creates a view of a range. It starts to read in the background at once; [`KvView::wait_synced`] waits for the result.
+    /// Creates a view of a range. It starts to read in the background at once; [`KvView::wait_synced`] waits for the
+    /// result.
     ///
-    /// It costs what a [watch](Kv::watch) costs. The time to apply a change grows with the logarithm of the number of keys.
+    /// It costs what a [watch](Kv::watch) costs. The time to apply a change grows with the logarithm of the number of
+    /// keys.
     ///
     /// # Errors
-    /// InvalidArgument for an empty key, an end that is not after the key, or a range with options for reading, such as a
-    /// limit. Closed.
+    /// InvalidArgument for an empty key, an end that is not after the key, or a range with options for reading, such as
+    /// a limit. Closed.
     ///
     /// # Examples
     /// ```no_run
@@ -68,7 +70,7 @@ impl KvView {
         found.map(Arc::unwrap_or_clone)
     }
 
-    /// A copy of all keys, sorted by key, with the revision that they are of. Empty before the first read. No request.
+    /// A copy of all keys, sorted by key, with their revision. Empty before the first read. No request.
     pub fn list(&self) -> Listing {
         let map = self.0.content();
         let (shared, revision) = (Vec::from_iter(map.keys.values().cloned()), map.progress().revision);
@@ -83,7 +85,7 @@ impl KvView {
         self.0.content().len()
     }
 
-    /// Whether there are no keys. That is also so before the first read.
+    /// Whether there are no keys. This is also true before the first read.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -93,18 +95,18 @@ impl KvView {
         self.0.revision()
     }
 
-    /// How long changes may have been missing from the view. It is zero while changes arrive as they happen. While etcd is
-    /// unavailable it counts from the loss of the connection; before the first read, from the creation of the view.
+    /// How long changes may have been missing from the view. It is zero while changes arrive as they happen. While etcd
+    /// is unavailable it counts from the loss of the connection; before the first read, from the creation of the view.
     pub fn age(&self) -> Duration {
         self.0.age()
     }
 
-    /// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if there
-    /// are none. It waits without limit, also while etcd is unavailable.
+    /// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if
+    /// there are none. It waits indefinitely, also while etcd is unavailable.
     ///
     /// # Errors
-    /// Closed when the client was closed. PermissionDenied, Unauthenticated and the like while etcd denies access to the
-    /// range; the view keeps trying.
+    /// Closed when the client was closed. PermissionDenied, Unauthenticated and the like while etcd denies access to
+    /// the range; the view keeps trying.
     ///
     /// # Cancel safety
     /// Safe.
@@ -112,7 +114,7 @@ impl KvView {
         self.0.wait_synced(min_keys).await
     }
 
-    /// The future changes of the view. Any number of listeners may have their own.
+    /// The future changes of the view. Each call returns an independent subscription.
     pub fn changes(&self) -> KvViewChanges {
         KvViewChanges { view: self.clone(), seen: Seen::default() }
     }
@@ -132,12 +134,12 @@ pub struct KvViewChanges {
 }
 
 impl KvViewChanges {
-    /// Returns the view's revision: at the first call as soon as the range was read, at each further call after a change. A
-    /// slow caller gets one result for several changes. It waits without limit.
+    /// Returns the view's revision: at the first call as soon as the range was read, at each further call after a
+    /// change. A slow caller gets one result for several changes. It waits indefinitely.
     ///
     /// # Errors
-    /// Closed when the client was closed; no further change follows. PermissionDenied, Unauthenticated and the like when
-    /// etcd denies access to the range: they are returned once, and the view keeps trying.
+    /// Closed when the client was closed; no further change follows. PermissionDenied, Unauthenticated and the like
+    /// when etcd denies access to the range: they are returned once, and the view keeps trying.
     ///
     /// # Cancel safety
     /// Safe: no change is lost.

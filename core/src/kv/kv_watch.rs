@@ -104,16 +104,16 @@ impl WatchOptions {
         self
     }
 
-    /// Whether to leave out puts. Snapshots are complete nevertheless.
+    /// Whether to omit puts. Snapshots are complete nevertheless.
     ///
     /// The client filters, because it needs all events to resume the watch. A `coalesced` update is returned even if no
-    /// change is left in it: a change that was wanted may have been replaced by a newer one.
+    /// change is left in it: a change that passed the filter may have been replaced by a newer one.
     pub fn no_put(mut self, no_put: bool) -> Self {
         self.no_put = no_put;
         self
     }
 
-    /// Whether to leave out deletes, as [`WatchOptions::no_put`] does with puts.
+    /// Whether to omit deletes, as [`WatchOptions::no_put`] does with puts.
     pub fn no_delete(mut self, no_delete: bool) -> Self {
         self.no_delete = no_delete;
         self
@@ -137,7 +137,7 @@ pub struct KvWatch {
 }
 
 impl KvWatch {
-    /// Waits for the next update, without a time limit. If etcd cannot be reached, the watch resumes as soon as it can.
+    /// Waits for the next update, without a timeout. If etcd cannot be reached, the watch resumes as soon as it can.
     ///
     /// # Errors
     /// Closed if the client was closed; no updates follow. After any other error, the watch continues: call again.
@@ -160,7 +160,7 @@ impl KvWatch {
         }
     }
 
-    /// None if the filter leaves nothing of it.
+    /// None if the filter removes all changes.
     fn public(&self, update: watch::Update) -> Option<WatchUpdate> {
         match update {
             watch::Update::Events { revision, mut changes, coalesced, .. } => {
@@ -215,14 +215,14 @@ impl Kv {
     /// options apply for the lifetime of the watch, also after a lost connection.
     ///
     /// # Errors
-    /// Those of [`Kv::watch`]; InvalidArgument for a negative revision, and for both filters together.
+    /// Same as for [`Kv::watch`]; InvalidArgument for a negative revision, and for both filters together.
     ///
     /// # Examples
     /// ```no_run
     /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
     /// use gocore_etcd_core::WatchOptions;
     ///
-    /// // What has been seen up to the listing's revision is not told again.
+    /// // What has been seen up to the listing's revision is not reported again.
     /// let jobs = client.kv().list(client.below(["jobs"])).await?;
     /// let options = WatchOptions::new().start_revision(jobs.revision + 1);
     /// let watch = client.kv().watch_with(client.below(["jobs"]), options)?;

@@ -12,8 +12,8 @@ use crate::watch::{Change, Update};
 const WAIT_FOR: &str = "kv.wait_for";
 
 impl Kv {
-    /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key existed
-    /// and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 proposal.
+    /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key
+    /// existed and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 proposal.
     ///
     /// # Errors
     /// As for [`Kv::put_under`]. PermissionDenied also if the user may write the key but not read it.
@@ -32,9 +32,9 @@ impl Kv {
         Ok(result.succeeded.then_some(result.revision))
     }
 
-    /// Returns a key as soon as it exists: at once, or when somebody writes it. It keeps waiting while etcd is unavailable.
+    /// Returns a key as soon as it exists: at once, or when it is written. It keeps waiting while etcd is unavailable.
     ///
-    /// `timeout`: [`Duration::MAX`] is no limit, and zero a single read.
+    /// `timeout`: [`Duration::MAX`] means no timeout, and zero a single read.
     ///
     /// 1 request and a watch; no proposal.
     ///

@@ -1,4 +1,4 @@
-//! Keys that live as long as their program, in a layout of the user's own. They are kept in etcd by the same code as
+//! Keys that live as long as their program, in a user-defined layout. They are kept in etcd by the same code as
 //! registered instances.
 
 use std::time::Duration;
@@ -47,19 +47,19 @@ impl Kv {
     ///
     /// - `key`: the full key. If it exists, it is replaced.
     /// - `value`: at most 1 MiB.
-    /// - `ttl`: how long after this process dies or loses its network others still see the key. 0 is the default of 15 s;
-    ///   anything else is rounded up to whole seconds, and what the server grants counts.
+    /// - `ttl`: how long after this process dies or loses its network others still see the key. 0 is the default of
+    ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
-    /// If the key disappears (an outage longer than the TTL, a revoked lease, a delete), or is overwritten without a lease,
-    /// it is written again with the newest value as soon as etcd answers. If another process writes it under a lease, that
-    /// process keeps it, and the state becomes `Conflict`.
+    /// If the key disappears (an outage longer than the TTL, a revoked lease, a delete), or is overwritten without a
+    /// lease, it is written again with the newest value as soon as etcd answers. If another process writes it under a
+    /// lease, that process keeps it, and the state becomes `Conflict`.
     ///
     /// 2 requests, 2 proposals. [`Kv::with_timeout`] limits the whole call.
     ///
     /// # Errors
     /// InvalidArgument for `key`, `value` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
-    /// PermissionDenied unless the user may read and write the key. Closed. After an error, whatever was written is removed
-    /// in the background, at the latest when its lease ends.
+    /// PermissionDenied unless the user may read and write the key. Closed. After an error, whatever was written is
+    /// removed in the background, at the latest when its lease expires.
     ///
     /// # Cancel safety
     /// Safe: when the future is dropped, the key is removed in the background.
@@ -75,10 +75,10 @@ impl Kv {
     /// [`Kv::publish`] with options.
     ///
     /// # Errors
-    /// Those of [`Kv::publish`]; AlreadyExists if it is exclusive and the key exists.
+    /// Same as for [`Kv::publish`]; AlreadyExists if it is exclusive and the key exists.
     ///
     /// # Cancel safety
-    /// That of [`Kv::publish`].
+    /// Same as for [`Kv::publish`].
     pub async fn publish_with(
         &self,
         key: impl Into<Vec<u8>>,
@@ -89,7 +89,8 @@ impl Kv {
         self.publishing(key.into(), value.into(), ttl, options)?.await
     }
 
-    /// [`Kv::publish_with`] in two steps: the arguments are checked before it returns, and the future sends the requests.
+    /// [`Kv::publish_with`] in two steps: the arguments are checked before it returns, and the future sends the
+    /// requests.
     pub(crate) fn publishing(
         &self,
         key: Vec<u8>,

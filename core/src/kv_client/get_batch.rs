@@ -1,9 +1,9 @@
 //! Combines gets that are started at the same time into one request, because another request costs etcd and the client
 //! much more than another key.
 //!
-//! A get that is alone is sent at once. If other gets are in flight, it yields to the scheduler once. Then all waiting
-//! gets are sent as one read-only transaction. The result is as fresh as that of a separate get, because the
-//! transaction is sent after each of its gets was started.
+//! A single get is sent at once. If other gets are in flight, it yields to the scheduler once. Then all waiting gets
+//! are sent as one read-only transaction. The result is as fresh as that of a separate get, because the transaction is
+//! sent after each of its gets was started.
 //!
 //! The server may refuse such a transaction because of a single key, for example one that the user may not read. Then
 //! each get is sent separately, and the next transactions combine fewer gets.
@@ -27,9 +27,9 @@ use crate::transport::CallKind;
 /// The maximum number of gets in one request. All of them wait for the largest value, and etcd accepts 128 operations
 /// by default.
 const MAX_GETS: usize = 32;
-/// If the values of one answer are larger than this in total, the next requests combine fewer gets.
+/// If the values of one response are larger than this in total, the next requests combine fewer gets.
 const LARGE_RESPONSE: usize = 1 << 20;
-/// After so many gets, requests combine as many gets as at first again.
+/// After this many gets, the batch size is reset to its maximum.
 const REDUCED_FOR: usize = 1000;
 /// A get with less time left than this is not sent again after its combined request has timed out.
 const MIN_RETRY_TIME: Duration = Duration::from_millis(10);

@@ -36,7 +36,7 @@ pub struct Range {
     serializable: bool,
 }
 
-/// The order of the keys in an answer.
+/// The order of the keys in a response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Order {
     /// By key, ascending.
@@ -126,7 +126,7 @@ impl Range {
     }
 
     /// Lets any member answer from its own data, without consulting the others (a serializable read). This also works
-    /// while the cluster has no quorum. The answer may be older than the last write: it shows the store as it was at
+    /// while the cluster has no quorum. The response may be older than the last write: it shows the store as it was at
     /// [`Listing::revision`]. In a transaction, this has an effect only if the transaction consists of such reads.
     pub fn serializable(mut self) -> Self {
         self.serializable = true;
@@ -224,7 +224,7 @@ impl Range {
         }
     }
 
-    /// `prev_kv`: whether the answer contains the deleted keys with their values.
+    /// `prev_kv`: whether the response contains the deleted keys with their values.
     pub(crate) fn to_delete(&self, prev_kv: bool) -> DeleteRangeRequest {
         DeleteRangeRequest { key: self.key.clone(), range_end: self.end.clone(), prev_kv }
     }

@@ -1,4 +1,4 @@
-//! Waits for a slot of a concurrency limit, for as long as etcd answers those that come first.
+//! Waits for a slot of a concurrency limit, for as long as etcd answers the requests ahead in the queue.
 
 use std::pin::pin;
 
@@ -8,10 +8,10 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::time::{BootTime, Deadline};
 
 impl KvClient {
-    /// Waits until `limit` has room. Returns the slot and the deadline of the first request in it.
+    /// Waits until `limit` has a free slot. Returns the slot and the deadline of the first request in it.
     ///
-    /// The request timeout counts from this call or from etcd's last answer to any request, whichever is later. So a burst
-    /// on a slow etcd succeeds, and a burst on an unavailable one fails together.
+    /// The request timeout counts from this call or from etcd's last response to any request, whichever is later. So a
+    /// burst on a slow etcd succeeds, and a burst on an unavailable one fails together.
     ///
     /// # Errors
     /// DeadlineExceeded at that time, or at the deadline of the operation.
@@ -24,7 +24,7 @@ impl KvClient {
             let silence = started.max(self.transport.monitor().activity().last_result()).elapsed();
             self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))
         };
-        // Kept across timeouts, because it has our place in the queue.
+        // Kept across timeouts, because it has our position in the queue.
         let mut permit = pin!(limit.permit());
         loop {
             let permit = deadline().limit(&mut permit).await;
@@ -36,7 +36,10 @@ impl KvClient {
         }
         let (kind, why) = match self.transport.why_unavailable() {
             Some(causes) => (ErrorKind::Unavailable, format!("no endpoint could be reached: {causes}")),
-            None => (ErrorKind::DeadlineExceeded, "etcd has not answered the calls that come first".to_owned()),
+            None => (
+                ErrorKind::DeadlineExceeded,
+                "etcd has not answered the calls that are queued before this one".to_owned(),
+            ),
         };
         Err(Error::new(if self.deadline.has_passed() { ErrorKind::DeadlineExceeded } else { kind }, self.op)
             .with_detail(why))

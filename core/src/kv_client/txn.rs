@@ -40,7 +40,7 @@ impl Compare {
         Self::create_revision(key, Cmp::Equal, 0)
     }
 
-    /// Compares the revision at which this incarnation of the key was created.
+    /// Compares the revision at which this generation of the key was created.
     pub fn create_revision(key: impl Into<Vec<u8>>, cmp: Cmp, revision: i64) -> Self {
         Self::new(key, cmp, Compared::CreateRevision(revision))
     }

@@ -15,15 +15,15 @@ use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
 const MIN_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
-/// Grants, renews, reads and revokes leases by their id. It renews no lease by itself: a lease ends when its TTL has
+/// Grants, renews, reads and revokes leases by their id. It renews no lease by itself: a lease expires when its TTL has
 /// passed without a [`renew`](Leases::renew). Dropping this or closing the client does not end it.
 ///
 /// For a lease that lives as long as this process, use [`Client::lease`]. A handle that is cheap to clone and keeps its
 /// client alive.
 ///
 /// # Failure
-/// Each call ends at its deadline, which [`Leases::with_timeout`] or the client's request timeout sets. Until then it is
-/// retried, because a second copy of these requests has no effect.
+/// Each call ends at its deadline, which [`Leases::with_timeout`] or the client's request timeout sets. Until then it
+/// is retried, because a second copy of these requests has no effect.
 ///
 /// # Examples
 /// ```no_run
@@ -81,7 +81,7 @@ impl Leases {
     /// cannot be reached. Closed if the client was closed.
     ///
     /// # Cancel safety
-    /// A lease that may have been granted is revoked in the background. If that fails, it ends after its TTL.
+    /// A lease that may have been granted is revoked in the background. If that fails, it expires after its TTL.
     pub async fn grant(&self, ttl: Duration) -> Result<i64> {
         const OP: &str = "leases.grant";
         if ttl.is_zero() {
@@ -113,13 +113,13 @@ impl Leases {
         }
     }
 
-    /// How long a lease still lives, and its `keys` if they are wanted. None if the lease does not exist (any more).
+    /// How long a lease still lives, and its `keys` if they are requested. None if the lease does not exist (any more).
     ///
     /// 1 request, no proposal.
     ///
     /// # Errors
-    /// InvalidArgument if `id` is not above 0. PermissionDenied if `keys` are wanted and the user may not read one of
-    /// them. DeadlineExceeded or Unavailable if etcd cannot be reached. Closed if the client was closed.
+    /// InvalidArgument if `id` is not above 0. PermissionDenied if `keys` are requested and the user may not read one
+    /// of them. DeadlineExceeded or Unavailable if etcd cannot be reached. Closed if the client was closed.
     ///
     /// # Cancel safety
     /// Safe.
@@ -178,7 +178,7 @@ fn check_id(op: &'static str, id: i64) -> Result<()> {
     if id > 0 { Ok(()) } else { Err(Error::invalid(op, "id", "must be above 0")) }
 }
 
-/// Renews a lease on a stream of its own, which etcd needs for this. Returns the TTL, or 0 if there is no such lease.
+/// Renews a lease on a separate stream, which etcd needs for this. Returns the TTL, or 0 if there is no such lease.
 /// Retries until the deadline. Sets `sent` once the request may have reached a server.
 async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> {
     let deadline = kv_client.deadline();

@@ -22,7 +22,7 @@ use crate::wire::{LeaseGrantRequest, LeaseRevokeRequest};
 /// after the other. A hash table for one more would be twice as large.
 pub(super) const LEASES_PER_STREAM: usize = 896;
 
-/// After this many random ids that already exist, return the error: chance is not the cause.
+/// After this many random ids that already exist, return the error: random collisions are not the cause.
 const MAX_IDS_TAKEN: u32 = 3;
 
 /// The pause between two attempts to revoke a lease.
@@ -66,6 +66,11 @@ impl LeaseClient {
         Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewable: Renewable::default() }))
     }
 
+    #[cfg(test)]
+    pub(super) fn stream_count(&self) -> usize {
+        locked(&self.0.streams).len()
+    }
+
     /// Grants a lease and keeps it alive until [`LeaseClient::end`] is called or the lease is lost.
     ///
     /// # Cancel safety
@@ -88,8 +93,8 @@ impl LeaseClient {
         loop {
             match self.grant_once(kv_client, ttl, purpose).await {
                 Ok(lease) => return Ok(lease),
-                // The id is taken, either by an earlier attempt of ours whose answer was lost, or by another client: a
-                // virtual machine restored from a snapshot may draw the same random numbers as the original. A second
+                // The id is taken, either by an earlier attempt of ours whose response was lost, or by another client:
+                // a virtual machine restored from a snapshot may draw the same random numbers as the original. A second
                 // owner of a lease would be a second owner of its locks, so try another id. A lease of ours has no keys
                 // yet and expires after its TTL.
                 Err(error) if error.kind() == ErrorKind::AlreadyExists && ids_taken < MAX_IDS_TAKEN => ids_taken += 1,
@@ -146,14 +151,14 @@ impl LeaseClient {
         Stream { purpose, alone, load, commands }
     }
 
-    /// Marks a lease as lost, and then revokes it, which deletes its keys. Returns when etcd has confirmed that the lease
-    /// is gone. Does not ask if etcd has said so before.
+    /// Marks a lease as lost, and then revokes it, which deletes its keys. Returns when etcd has confirmed that the
+    /// lease is gone. Sends no request if etcd has already reported that.
     ///
     /// # Cancel safety
     /// The lease is lost as soon as the future is polled. If it is dropped before it completes, the lease expires after
     /// its TTL.
     pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
-        // After an outage, many leases may be lost at once, and nobody waits for them.
+        // After an outage, many leases may be lost at once, and no caller waits for them.
         let awaited = lease.why_lost().is_none();
         lease.lose(why);
         for stream in locked(&self.0.streams).iter() {
@@ -172,7 +177,7 @@ impl LeaseClient {
     }
 
     /// Retries for as long as etcd is unavailable: after a change of its leader, it extends all leases by their TTL. If
-    /// etcd refuses the request, this retries for one TTL. Nobody renews the lease, so it has then expired.
+    /// etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
     async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
         let kv_client = self.0.kv_client.clone().named("lease.revoke").for_cleanup();
         let expired = BootTime::now().plus(ttl);
@@ -204,7 +209,7 @@ struct Abandoned<'a> {
     leases: &'a LeaseClient,
     id: i64,
     ttl: Ttl,
-    /// Whether the grant may have reached a server. Also right if its future was dropped.
+    /// Whether the grant may have reached a server. Also correct if its future was dropped.
     may_exist: AtomicBool,
 }
 

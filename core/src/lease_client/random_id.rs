@@ -5,7 +5,7 @@ use crate::error::{Error, ErrorKind, Result};
 /// A positive random number from the operating system. With 63 bits, it is unique in practice.
 pub(super) fn random_id(op: &'static str) -> Result<i64> {
     let random = getrandom::u64().map_err(|error| {
-        let none = Error::new(ErrorKind::Internal, op).with_detail("the system gives no random numbers");
+        let none = Error::new(ErrorKind::Internal, op).with_detail("the system provides no random numbers");
         none.with_source(error.to_string())
     })?;
     Ok(i64::try_from(random >> 1).unwrap_or(i64::MAX).max(1))

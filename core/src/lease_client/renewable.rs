@@ -1,7 +1,7 @@
-//! Refuses leases that would end although this client renews them.
+//! Refuses leases that would expire although this client renews them.
 //!
-//! etcd's gRPC proxy passes renewals on without the user's token. etcd refuses those since 3.4.42, 3.5.28 and 3.6.9, and
-//! the proxy does not pass the refusal on. Every lock, leadership and registration would be lost after its TTL.
+//! etcd's gRPC proxy passes renewals on without the user's token. etcd refuses those since 3.4.42, 3.5.28 and 3.6.9,
+//! and the proxy does not pass the refusal on. Every lock, leadership and registration would be lost after its TTL.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::time::Deadline;
 use crate::transport::CallKind;
 use crate::wire::{LeaseGrantRequest, LeaseRevokeRequest, MemberListRequest};
 
-/// The TTL of the lease that is renewed on trial, in seconds.
+/// The TTL of the test lease, in seconds.
 const TRIAL_TTL: i64 = 10;
 
-/// How long the answer to its renewal may take. The proxy sends renewals twice a second.
+/// How long the response to its renewal may take. The proxy sends renewals twice a second.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Whether the leases of this client can be renewed, once that is known.
@@ -31,7 +31,7 @@ impl Renewable {
     /// `Unsupported` if leases cannot be renewed. Those of any request.
     ///
     /// # Cancel safety
-    /// Safe. The lease of a trial expires after its TTL.
+    /// Safe. The test lease expires after its TTL.
     pub(super) async fn check(&self, kv_client: &KvClient) -> Result<()> {
         if !kv_client.transport().has_token() || *self.0.get_or_try_init(|| is_renewable(kv_client)).await? {
             return Ok(());
@@ -60,6 +60,6 @@ async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
     };
     let is_renewed = matches!(deadline.limit(renewal).await, Ok(Ok(Some(response))) if response.ttl > 0);
     let revoked = kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await;
-    // If etcd does not answer this either, the trial has shown nothing.
+    // If etcd does not answer this either, the test is inconclusive.
     if is_renewed { Ok(true) } else { revoked.map(|_| false) }
 }

@@ -5,7 +5,7 @@
 //! stream's renewals one after the other, so at most [`WINDOW`] are in flight. Of the renewals that are due, the lease
 //! that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
 //!
-//! Where answers are late for a known reason, renewals are sent earlier by that time, and silence is noticed later.
+//! Where responses are late for a known reason, renewals are sent earlier by that time, and silence is noticed later.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -37,7 +37,7 @@ enum Renewal {
     InFlight(BootTime),
 }
 
-/// What an answer meant.
+/// What a response meant.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Answer {
     Renewed,
@@ -59,12 +59,12 @@ pub(super) struct Renewals {
     due: BTreeSet<(BootTime, i64)>,
     /// The deadlines of all leases.
     deadlines: BTreeSet<(BootTime, i64)>,
-    /// In the order of sending, which is also the order of the answers.
+    /// In the order of sending, which is also the order of the responses.
     in_flight: VecDeque<i64>,
     last_response: Option<BootTime>,
-    /// The number of streams in a row that ended without an answer.
+    /// The number of streams in a row that ended without a response.
     unanswered_streams: u32,
-    /// How late the answers normally are.
+    /// How late the responses normally are.
     response_delay: Duration,
     /// How many renewals became overdue.
     overdue: u64,
@@ -118,8 +118,8 @@ impl Renewals {
         std::mem::take(self).entries.into_values().map(|entry| entry.lease).collect()
     }
 
-    /// Removes and returns the leases that are lost because they have expired at `now`. Wakes those that wait until a
-    /// renewal is overdue. The leases of registrations stay: the next answer shows whether they still exist.
+    /// Removes and returns the leases that are lost because they have expired at `now`. Wakes the tasks that wait for
+    /// an overdue renewal. The leases of registrations stay: the next response shows whether they still exist.
     pub(super) fn expired(&mut self, now: BootTime) -> Vec<Lease> {
         let mut lost = Vec::new();
         while let Some(&(at, id)) = self.deadlines.first()
@@ -154,7 +154,7 @@ impl Renewals {
         let (_, id) = self.due.pop_first()?;
         self.in_flight.push_back(id);
         if self.in_flight.len() == 1 {
-            // Silence is measured from here, not from an answer that came long ago.
+            // Silence is measured from here, not from a response that came long ago.
             self.last_response = Some(now);
         }
         if let Some(entry) = self.entries.get_mut(&id) {
@@ -163,7 +163,7 @@ impl Renewals {
         Some(id)
     }
 
-    /// Records an answer: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
+    /// Records a response: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
     pub(super) fn answered(&mut self, id: i64, ttl: i64, now: BootTime) -> Answer {
         self.last_response = Some(now);
         self.unanswered_streams = 0;
@@ -178,7 +178,7 @@ impl Renewals {
         }
         self.in_flight.retain(|other| *other != id);
         if !is_confirmed {
-            // The answer took longer than the TTL, so the lease may have ended since. Another renewal shows it.
+            // The response took longer than the TTL, so the lease may have ended since. Another renewal shows it.
             self.make_due(id);
             return Answer::Late;
         }
@@ -186,7 +186,7 @@ impl Renewals {
         entry.stream_failures = 0;
         entry.deadline = entry.lease.suspect_from();
         self.deadlines.insert((entry.deadline, id));
-        // Measured from when the renewal was sent, so that a slow answer does not delay the next renewal.
+        // Measured from when the renewal was sent, so that a slow response does not delay the next renewal.
         let due = due_after(sent, entry.lease.ttl());
         entry.renewal = Renewal::DueAt(due);
         self.later.insert((due, id));
@@ -221,8 +221,8 @@ impl Renewals {
         }
     }
 
-    /// When the stream counts as silent: a renewal is in flight and no answer came for a sixth of the shortest TTL.
-    /// This time doubles, up to eightfold, after each stream in a row without an answer, because the network may be
+    /// When the stream counts as silent: a renewal is in flight and no response came for a sixth of the shortest TTL.
+    /// This time doubles, up to eightfold, after each stream in a row without a response, because the network may be
     /// slow.
     fn silent_at(&self) -> Option<BootTime> {
         let shortest = self.in_flight.iter().filter_map(|id| self.entries.get(id)).map(|entry| entry.lease.ttl()).min();
@@ -235,12 +235,12 @@ impl Renewals {
         self.silent_at().is_some_and(|at| at <= now)
     }
 
-    /// When [`Renewals::expired`] must be called if no answer arrives.
+    /// When [`Renewals::expired`] must be called if no response arrives.
     pub(super) fn next_deadline(&self) -> Option<BootTime> {
         self.deadlines.first().map(|(at, _)| *at).filter(|at| *at != BootTime::NEVER)
     }
 
-    /// When the next action is due if no answer arrives.
+    /// When the next action is due if no response arrives.
     pub(super) fn wake_at(&self) -> Option<BootTime> {
         let due = match self.due.is_empty() {
             true => self.later.first().map(|(at, _)| at.minus(self.response_delay)),

@@ -3,9 +3,9 @@
 //! The stream is reopened as soon as it ends, at another endpoint if it was silent. Meanwhile the local deadlines of
 //! the leases still apply.
 //!
-//! How long a stream may be silent grows with each one that got no answer, in case etcd is slow. But behind a load
-//! balancer, several in a row may reach the same frozen member. So such a stream is also left as soon as etcd has answered
-//! a read that was sent after its first renewal.
+//! How long a stream may be silent grows with each one that got no response, in case etcd is slow. But behind a load
+//! balancer, several in a row may reach the same frozen member. So such a stream is also closed as soon as etcd has
+//! answered a read that was sent after its first renewal.
 //!
 //! etcd's gRPC proxy answers the first renewal of a lease on a stream within half a second. Later ones wait until the
 //! proxy itself renews the lease, up to a third of the TTL, so a healthy lease would look overdue. So behind the proxy
@@ -54,9 +54,9 @@ pub(super) struct Task {
     renewals: Renewals,
     /// Whether this stream is for a single lease. The task then ends with that lease.
     alone: bool,
-    /// Gets a lease that must not share this stream any more.
+    /// Called with a lease that must not share this stream any more.
     renew_alone: Box<dyn Fn(Lease) + Send + Sync>,
-    /// The number of streams in a row that ended without an answer.
+    /// The number of streams in a row that ended without a response.
     failures: u32,
     /// Why the last of them ended.
     last_failure: Option<Error>,
@@ -158,7 +158,8 @@ impl Task {
             tokio::select! {
                 response = stream.message() => {
                     self.answered(response?)?;
-                    // Take the other answers that are there before sending the next renewals, which then go out together.
+                    // Take the other responses that are there before sending the next renewals, which are then sent
+                    // together.
                     for _ in 1..WINDOW {
                         let Some(response) = stream.message().now_or_never() else { break };
                         self.answered(response?)?;
@@ -195,7 +196,7 @@ impl Task {
         Ok(())
     }
 
-    /// Schedules the renewals in flight again. Pauses if streams in a row ended without an answer.
+    /// Schedules the renewals in flight again. Pauses if streams in a row ended without a response.
     async fn after(&mut self, ended: Result<()>, token: TokenVersion) {
         let Err(error) = ended else { return };
         tracing::debug!(target: LOG, %error, leases = self.renewals.len(), "keep-alive stream ended");
@@ -207,7 +208,7 @@ impl Task {
             (self.renew_alone)(lease);
         }
         let needs_token = error.kind() == ErrorKind::Unauthenticated;
-        // The refusal of the user says more than that of its token.
+        // An error about the credentials is more useful than one about the token.
         if !needs_token || self.last_failure.as_ref().is_none_or(|last| last.kind() != error.kind()) {
             self.last_failure = Some(error);
         }
@@ -284,17 +285,17 @@ impl Drop for Task {
     }
 }
 
-/// Leaves a stream that does not answer.
+/// Abandons a stream that does not respond.
 fn give_up(stream: &KeepAlive) -> Error {
     stream.suspect();
     Error::new(ErrorKind::Unavailable, "lease.keep_alive").with_detail("no answer to a renewal")
 }
 
-/// Returns when etcd has answered a read that is sent after a delay. The delay grows with `failures`, in case only renewals
-/// are slow.
+/// Returns when etcd has answered a read that is sent after a delay. The delay grows with `failures`, in case only
+/// renewals are slow.
 async fn later_read_answered(transport: Transport, failures: u32) {
-    // One read or two: with the same number of requests between two streams, a proxy that takes its members in turn could
-    // pass every stream to the same one.
+    // One read or two: with the same number of requests between two streams, a proxy that uses round robin could pass
+    // every stream to the same one.
     let mut reads = fastrand::u8(1..=2);
     tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
     while reads > 0 {

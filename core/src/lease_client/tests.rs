@@ -26,7 +26,7 @@ fn a_ttl_is_whole_seconds_and_at_least_one() {
 }
 
 #[test]
-fn what_a_server_grants_is_never_nothing_and_never_overflows() {
+fn a_granted_ttl_is_never_zero_and_never_overflows() {
     for granted in [i64::MIN, -1, 0, 1, i64::MAX] {
         let ttl = Ttl::granted(granted);
         assert!(ttl.seconds() >= 1 && ttl.margin() < ttl.duration(), "{granted}");
@@ -69,7 +69,7 @@ fn the_remaining_time_shrinks_until_the_lease_is_lost() {
 fn a_renewal_that_is_confirmed_too_late_does_not_revive() {
     let now = BootTime::now();
     let lease = Lease::new(7, Ttl(10), now, Purpose::Exclusion);
-    // Nobody called `is_held` in between, but the lease had expired.
+    // `is_held` was not called in between, but the lease had expired.
     assert!(!lease.confirm(Ttl(10), now.plus(SECOND), now.plus(11 * SECOND)));
 }
 
@@ -83,14 +83,14 @@ fn a_renewal_counts_from_its_sending() {
 }
 
 #[test]
-fn an_overdue_renewal_makes_suspect_before_lost() {
+fn a_lease_is_suspect_before_it_is_lost() {
     let now = BootTime::now();
     let lease = Lease::new(7, Ttl(10), now.minus(6 * SECOND), Purpose::Exclusion);
     assert!(lease.is_held() && !lease.is_fresh());
 }
 
 #[tokio::test]
-async fn losing_wakes_everybody_and_keeps_the_first_reason() {
+async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
     let lease = Lease::new(7, Ttl(10), BootTime::now(), Purpose::Exclusion);
     let waiters: Vec<_> = (0..3)
         .map(|_| {

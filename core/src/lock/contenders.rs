@@ -45,7 +45,7 @@ impl Client {
     /// them, sorted by name.
     ///
     /// # Errors
-    /// Those of [`Client::contenders`].
+    /// Same as for [`Client::contenders`].
     ///
     /// # Cancel safety
     /// Safe.

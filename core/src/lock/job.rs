@@ -1,4 +1,4 @@
-//! Jobs that start once in a period, on whichever host asks first.
+//! Jobs that start once in a period, on whichever host calls first.
 //!
 //! A run holds the ordinary lock of the job's name, so runs never overlap. The job's record,
 //! `{prefix}/.gocore/jobs/{name}`, has no lease and describes the last run. A run starts only after a transaction has
@@ -102,8 +102,8 @@ impl Client {
     /// - `name`: as for [`Client::lock`]. The run holds the lock of this name.
     /// - `every`: the length of a period, see [`OnceOptions::every`].
     ///
-    /// If an earlier run is still in progress, or somebody else holds the lock, the call logs a warning and returns
-    /// None. The period stays unclaimed, so a later call can start it. Missed periods are not made up for.
+    /// If an earlier run is still in progress, or another client holds the lock, the call logs a warning and returns
+    /// None. The period stays unclaimed, so a later call can start it. Missed periods are not run later.
     ///
     /// 1 request and no proposal if the period was started, else 4 requests and 2 proposals; more for a new TTL, as for
     /// [`Client::lock`]. The whole call has the client's request timeout.
@@ -134,10 +134,10 @@ impl Client {
     /// As [`Client::once`], with a due time, a TTL or retries.
     ///
     /// # Errors
-    /// Those of [`Client::once`].
+    /// Same as for [`Client::once`].
     ///
     /// # Cancel safety
-    /// That of [`Client::once`].
+    /// Same as for [`Client::once`].
     pub async fn once_with(&self, name: &str, options: OnceOptions) -> Result<Option<Run>> {
         self.starting_once(name, options)?.await
     }
@@ -194,7 +194,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
                 return Ok(None);
             }
             if patience.has_passed() {
-                tracing::warn!(job, "a job was not started: somebody else holds its lock");
+                tracing::warn!(job, "a job was not started: another client holds its lock");
                 return Ok(None);
             }
             backoff.pause().await;
@@ -204,7 +204,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
             None => is_taken = true,
         }
     };
-    // The record was read without the lock, so another run may have come and gone since.
+    // The record was read without the lock, so another run may have started and finished since.
     loop {
         let claim = Record::claim(period, owner.token(), stored.record.as_ref());
         match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {

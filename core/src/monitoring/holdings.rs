@@ -1,4 +1,4 @@
-//! The list of what a client holds or follows.
+//! The list of what a client holds or watches.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use super::status::HoldingStatus;
 use crate::sync::locked;
 use crate::time::unix_seconds;
 
-/// What a client can hold or follow.
+/// What a client can hold or watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
     Lock,
@@ -33,7 +33,7 @@ impl Kind {
     }
 }
 
-/// Something that is listed in the status of the client. Its state is read when somebody asks for it.
+/// Something that is listed in the status of the client. Its state is read on demand.
 pub(crate) trait Describe: Send + Sync {
     /// The key in etcd; for a lease, its id.
     fn key(&self) -> String;

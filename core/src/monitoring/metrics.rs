@@ -1,4 +1,4 @@
-//! Counters and histograms, and their text for Prometheus.
+//! Counters and histograms, and their Prometheus text format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
@@ -175,7 +175,7 @@ impl Metrics {
         self.retries.get_or_create(&OperationLabels { operation }).inc();
     }
 
-    /// Records that an endpoint was given up, or is used again.
+    /// Records that an endpoint was marked down or has recovered.
     pub(crate) fn endpoint_changed(&self, endpoint: String, state: &'static str) {
         let mut endpoints = locked(&self.endpoints);
         endpoints.insert(endpoint.clone());
@@ -207,16 +207,16 @@ impl Metrics {
         &self.watches
     }
 
-    /// The text for Prometheus.
+    /// The metrics in the Prometheus text format.
     pub(crate) fn text(&self, status: &ClientStatus) -> String {
         self.set_endpoints(status.endpoints.iter().map(|endpoint| endpoint.address.clone()).collect());
         let labels = self.labels.get().into_iter().flatten();
         let labels = labels.map(|(name, value)| (name.clone().into(), value.clone().into()));
         let mut registry = Registry::with_prefix_and_labels("gocore_etcd", labels);
-        let about = "Time of the requests to etcd, retries included, by operation and result";
+        let about = "Duration of the requests to etcd, retries included, by operation and result";
         registry.register_with_unit("request_duration", about, Unit::Seconds, self.requests.clone());
         registry.register("request_retries", "Attempts after the first one of a request", self.retries.clone());
-        let about = "How often an endpoint was given up or used again";
+        let about = "How often an endpoint was marked down or recovered";
         registry.register("endpoint_changes", about, self.endpoint_changes.clone());
         registry.register("late_renewals", "Renewals of leases that were overdue", self.late_renewals.clone());
         registry.register("losses", "Locks, leaderships and leases that were lost, by reason", self.losses.clone());
@@ -226,7 +226,7 @@ impl Metrics {
         let about = "Received changes that the program has yet to take";
         registry.register("watch_events_waiting", about, self.watches.waiting.clone());
         registry.register("connected", "1 while an endpoint answers", ConstGauge::new(i64::from(status.connected)));
-        registry.register("held", "What the client holds and follows now", held(status));
+        registry.register("held", "What the client holds and watches now", held(status));
         let about =
             "How old the known state of a service, an election or a configuration may be; 0 while it is current";
         registry.register_with_unit("age", about, Unit::Seconds, ages(&status.watches));

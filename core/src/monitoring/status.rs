@@ -1,5 +1,5 @@
-//! The public types of [`Client::status`](crate::Client::status). Serialized, they are the JSON that the other languages
-//! return.
+//! The public types of [`Client::status`](crate::Client::status). Serialized, they are the JSON that the other
+//! languages return.
 
 use serde::Serialize;
 
@@ -16,7 +16,8 @@ pub struct ClientStatus {
     pub since: u64,
     /// The endpoints, with their health.
     pub endpoints: Vec<EndpointStatus>,
-    /// The last request that failed, whoever sent it. It stays here after later requests have succeeded.
+    /// The last request that failed, including those of background tasks. It stays here after later requests have
+    /// succeeded.
     pub last_error: Option<LastError>,
     /// The locks that this client holds: `held`, `suspect` if a renewal is overdue, `lost` or `released`.
     pub locks: Vec<HoldingStatus>,
@@ -25,10 +26,11 @@ pub struct ClientStatus {
     /// The registered instances: `registered`, `suspect`, `recovering`, `paused`, `conflict` or `deregistered`, as in
     /// [`RegistrationState`](crate::RegistrationState).
     pub instances: Vec<HoldingStatus>,
-    /// The leases of [`Client::lease`](crate::Client::lease) by their id in hexadecimal digits, with the states of locks.
+    /// The leases of [`Client::lease`](crate::Client::lease) by their id in hexadecimal digits, with the states of
+    /// locks.
     pub leases: Vec<HoldingStatus>,
-    /// What the program watches: keys, services, elections and configurations. `current`, or `behind` while the watch is
-    /// disconnected or has not read its first state.
+    /// What the program watches: keys, services, elections and configurations. `current`, or `behind` while the watch
+    /// is disconnected or has not read its first state.
     pub watches: Vec<HoldingStatus>,
 }
 
@@ -53,13 +55,13 @@ pub struct EndpointStatus {
     pub cluster_id: Option<String>,
     /// `healthy`, `suspect` while it is being checked or has no quorum, or `down`.
     pub state: &'static str,
-    /// Whether watches and renewals use it. Other requests use all healthy endpoints in turns.
+    /// Whether watches and renewals use it. Other requests use all healthy endpoints in round-robin order.
     pub in_use: bool,
     /// Why the last check failed.
     pub failure: Option<String>,
 }
 
-/// Something that the client holds or follows.
+/// Something that the client holds or watches.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct HoldingStatus {
@@ -80,10 +82,10 @@ pub struct HoldingStatus {
 pub struct LastError {
     /// When it failed, in seconds since 1970.
     pub at: u64,
-    /// The kind, as in the text of an error.
+    /// The kind, as in the message of an error.
     #[serde(serialize_with = "as_text")]
     pub kind: ErrorKind,
-    /// The text of the error, with the name of the operation.
+    /// The message of the error, with the name of the operation.
     pub message: String,
 }
 

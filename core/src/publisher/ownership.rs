@@ -46,7 +46,7 @@ pub(super) struct Ownership {
     /// The owner has paused the registration, so the key is absent on purpose.
     is_withdrawn: bool,
     exclusive: bool,
-    /// The answer to a write was lost.
+    /// The response to a write was lost.
     uncertain: bool,
 }
 
@@ -109,8 +109,8 @@ impl Ownership {
         self.uncertain || matches!(self.precondition, Precondition::At(_))
     }
 
-    /// The key was deleted because the registration is paused, or `found` was there instead of what was seen last. If that
-    /// is ours too, it must be deleted again. If it is another process's, the next write is refused.
+    /// The key was deleted because the registration is paused, or `found` was there instead of what was seen last. If
+    /// that is ours too, it must be deleted again. If it is another process's, the next write is refused.
     pub(super) fn withdrawn(&mut self, found: Option<&KeyValue>, revision: i64) {
         (self.precondition, self.seen) = match found {
             None => (Precondition::Absent, revision),
@@ -120,7 +120,8 @@ impl Ownership {
         (self.is_withdrawn, self.uncertain) = (true, false);
     }
 
-    /// The answer to a write was lost. The write may have been applied or may still be, so the next one is conditional.
+    /// The response to a write was lost. The write may have been applied or may still be, so the next one is
+    /// conditional.
     pub(super) fn lost_response(&mut self) {
         self.uncertain = true;
         if self.precondition == Precondition::Anything {
@@ -132,7 +133,7 @@ impl Ownership {
     pub(super) fn refused(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> Found {
         match found {
             None => self.precondition = Precondition::Absent,
-            // An earlier write of ours whose answer was lost.
+            // An earlier write of ours whose response was lost.
             Some(found) if found.lease == lease && found.value == value => return Found::Ours(found.mod_revision),
             // The first write of a registration replaces any other one, unless the registration is exclusive.
             Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
@@ -148,8 +149,8 @@ impl Ownership {
     /// - It is ours.
     /// - It is older than what was seen. So it comes from a restored backup, which contains the registrations of that
     ///   time.
-    /// - It replaced ours and has no lease. So somebody wrote it by hand, and nobody would ever remove it. Programs
-    ///   register under a lease. While the registration is paused, there is nothing of ours to replace.
+    /// - It replaced ours and has no lease. So it was written manually and would never be removed. Programs register
+    ///   under a lease. While the registration is paused, there is nothing of ours to replace.
     fn may_replace(&self, key: &KeyValue) -> bool {
         let replaced_ours = self.was_stored && !self.is_withdrawn;
         self.is_ours(key) || key.mod_revision < self.seen || (replaced_ours && key.lease == 0)

@@ -1,7 +1,7 @@
-//! The keys of a client that their owners have given up and that may still be in etcd.
+//! The keys of a client that their owners have dropped and that may still be in etcd.
 //!
-//! An exclusive publisher waits for them. Otherwise it would be refused because of a key that its own client is about to
-//! remove.
+//! An exclusive publisher waits for them. Otherwise it would be refused because of a key that its own client is about
+//! to remove.
 
 use std::collections::BTreeMap;
 use std::fmt;

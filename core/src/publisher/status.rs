@@ -1,4 +1,4 @@
-//! What the owner of a published key wants, and what its background task has reached. No I/O.
+//! The desired and the actual state of a published key. No I/O.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -22,20 +22,20 @@ pub(crate) struct Plan {
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
     pub(crate) ttl: Ttl,
-    /// Whether a key that exists already is left alone.
+    /// Whether to fail instead of replacing an existing key.
     pub(crate) exclusive: bool,
-    /// Whether nobody waits until the key is written.
+    /// Whether the caller does not wait until the key is written.
     pub(crate) background: bool,
     /// Whether the key is only written after its health check has passed.
     pub(crate) is_checked: bool,
 }
 
-/// What a key stands for. Only errors and the log differ.
+/// The kind of a published key. Only errors and the log differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
     /// An instance of a service.
     Instance,
-    /// A key in a layout of the user's own.
+    /// A key in a user-defined layout.
     Key,
 }
 
@@ -68,7 +68,7 @@ pub enum RegistrationState {
     Paused = 6,
 }
 
-/// The status of a registration, shared by its owner, its background task and those that wait for a change.
+/// The status of a registration, shared by its owner, its background task and the tasks that wait for a change.
 ///
 /// A program may keep many thousand registrations, so this is smaller than a channel.
 pub(super) struct Shared {
@@ -129,14 +129,14 @@ impl Shared {
         locked(&self.status)
     }
 
-    /// Changes the status and tells those that wait.
+    /// Changes the status and wakes the waiters.
     pub(super) fn change<T>(&self, change: impl FnOnce(&mut Status) -> T) -> T {
         let changed = change(&mut self.status());
         self.changed.notify_waiters();
         changed
     }
 
-    /// Publishes what the clock says about the lease, if that changes the state.
+    /// Checks the lease against the clock, and publishes the state if it has changed.
     pub(super) fn refresh(&self) {
         let (published, state) = {
             let status = self.status();
@@ -198,17 +198,17 @@ impl Shared {
     }
 }
 
-/// What the owner wants, and what the background task has reached.
+/// The desired state, which the owner sets, and the actual state, which the background task sets.
 pub(super) struct Status {
     /// The newest value.
     value: Arc<[u8]>,
     /// Whether the owner wants the key to be absent.
     is_paused: bool,
-    /// The verdict of the health check; true without one. None while the task waits for the first.
+    /// The result of the health check; true without one. None while the task waits for the first.
     is_healthy: Option<bool>,
-    /// Counts the changes of what etcd should have, from 1.
+    /// Counts the changes of the desired state, from 1.
     version: u64,
-    /// The newest version for which somebody waits and which was not tried yet. 0 if there is none.
+    /// The newest version for which a caller waits and which was not tried yet. 0 if there is none.
     awaited: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended: bool,
@@ -262,7 +262,7 @@ impl Status {
         self.version
     }
 
-    /// Sets the verdict of the health check. The first one belongs to the first version.
+    /// Sets the result of the health check. The first one belongs to the first version.
     pub(super) fn set_healthy(&mut self, is_healthy: bool) {
         let was_wanted = self.is_wanted();
         if self.is_healthy.replace(is_healthy).is_some() && self.is_wanted() != was_wanted {
@@ -274,7 +274,7 @@ impl Status {
         self.is_healthy.is_none()
     }
 
-    /// Somebody waits for the task. So a first check that has not ended counts as failing until it passes.
+    /// A caller waits for the task. So a first check that has not ended counts as failing until it passes.
     pub(super) fn stop_awaiting_check(&mut self) {
         self.is_healthy.get_or_insert(false);
     }
@@ -284,7 +284,7 @@ impl Status {
         self.awaited = self.version;
     }
 
-    /// The state. It compares clocks itself, so it is right even if the background task had no time to run.
+    /// The state. It compares clocks itself, so it is correct even if the background task had no time to run.
     pub(super) fn state(&self) -> RegistrationState {
         match &self.lease {
             Some(lease) if self.exists => match lease.is_held() {
@@ -301,7 +301,7 @@ impl Status {
         (self.exists, self.state) = (false, state);
     }
 
-    /// Whether somebody waits for the next attempt, because it is the first one for the newest version.
+    /// Whether a caller waits for the next attempt, because it is the first one for the newest version.
     pub(super) fn take_awaited(&mut self) -> bool {
         std::mem::take(&mut self.awaited) == self.version
     }
@@ -330,7 +330,7 @@ impl Status {
         is_back
     }
 
-    /// The key is absent, as the owner wants it.
+    /// The key is absent, as desired.
     pub(super) fn set_withdrawn(&mut self, version: u64) {
         self.stored = self.stored.max(version);
         self.failure = None;
@@ -345,7 +345,7 @@ impl Status {
         self.failure.as_ref().map(|(_, error)| error)
     }
 
-    /// The result of storing this version; None while that is open.
+    /// The result of storing this version; None while it is pending.
     pub(super) fn outcome(&self, subject: Subject, version: u64) -> Option<Result<()>> {
         match (self.state, &self.failure) {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),

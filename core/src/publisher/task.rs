@@ -17,8 +17,8 @@ use crate::watch::{WATCH_DELAY, Watch, Watches};
 
 mod write;
 
-/// The pause after etcd has refused a request, for example for lack of permission. Failures are followed by a pause that
-/// all requests share, see [`Tasks::limit`].
+/// The pause after etcd has refused a request, for example for lack of permission. Failures are followed by a pause
+/// that all requests share, see [`Tasks::limit`].
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
@@ -125,7 +125,7 @@ impl Task {
     async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
         let (_, version) = self.shared.status().newest();
         self.write().await.inspect_err(|error| {
-            // Perhaps nobody waits for this error, and only a person can correct its cause.
+            // There may be no caller to receive this error, and only an operator can fix its cause.
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
             let key = self.shared.printable_key();
             if is_new_error && !error.is_retryable() {
@@ -152,8 +152,8 @@ impl Task {
         self.shared.change(|status| status.removed = Some(removed));
     }
 
-    /// Waits until the key must be written again (for a newer value, a lost lease, or a change of the key by
-    /// somebody else), another process has taken the id, or the registration ends.
+    /// Waits until the key must be written again (for a newer value, a lost lease, or a change of the key by another
+    /// client), another process has taken the id, or the registration ends.
     async fn until_changed(&mut self) -> Found {
         if self.shared.status().state() == RegistrationState::Paused {
             return Box::pin(self.until_resumed()).await;
@@ -168,7 +168,7 @@ impl Task {
                 Some(CLOSED) => return Found::Outdated,
                 Some(why) => {
                     let what = shared.subject.choose("a registration", "a published key");
-                    tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} is over");
+                    tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} has ended");
                     break;
                 }
                 None => {}
@@ -211,7 +211,7 @@ impl Task {
                 biased;
                 () = tasks.closing() => break,
                 () = shared.until(asked) => break,
-                // Whoever has registered the id meanwhile keeps it. `write` finds out.
+                // Another process that has registered the id meanwhile keeps it. `write` finds out.
                 update = update => drop(ownership.saw(update)),
             }
         }
@@ -241,7 +241,7 @@ impl Task {
     }
 }
 
-/// The address of an instance that another program has written, for people. The values of other keys may be secret.
+/// The address of an instance that another program has written, for messages. The values of other keys may be secret.
 fn address_of(subject: Subject, value: &[u8]) -> Option<String> {
     let address = |other: Descriptor| printable(other.address.as_bytes());
     (subject == Subject::Instance)

@@ -1,4 +1,4 @@
-//! Health checks: an instance is listed only while a function of the application says that it can serve.
+//! Health checks: an instance is listed only while a function of the application reports that it can serve.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -20,13 +20,13 @@ const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// Why a check has failed.
 type Outcome = std::result::Result<(), String>;
 
-/// A health check for [`Client::register_checked`](crate::Client::register_checked). The instance is listed only while it
-/// passes.
+/// A health check for [`Client::register_checked`](crate::Client::register_checked). The instance is listed only while
+/// it passes.
 ///
 /// The first check runs before the instance is listed. A check has failed if it returns an error, panics, or does not
 /// end within its timeout; its future is dropped then. Each change is logged with its reason. User names, passwords and
-/// queries of URLs are removed from the reason, and so are the values of settings such as `password=`. The checks end with
-/// the registration.
+/// queries of URLs are removed from the reason, and so are the values of settings such as `password=`. The checks end
+/// with the registration.
 ///
 /// # Examples
 /// ```
@@ -136,7 +136,8 @@ impl HealthCheck {
         let Ok(check) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(&mut self.check)) else {
             return panicked();
         };
-        // A task of its own: its panic ends nothing else, and if it blocks its thread, another one can see the timeout.
+        // In a separate task, so that a panic affects nothing else, and the timeout fires even if the check blocks its
+        // thread.
         match Deadline::after(timeout).limit(AbortOnDropHandle::new(tasks.read(check))).await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(ended)) if ended.is_panic() => panicked(),

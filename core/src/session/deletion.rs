@@ -1,9 +1,9 @@
 //! Deletes the keys of a session's contenders, also those that exist again after etcd was restored from a backup.
 //!
 //! A contender that was released after the backup exists again in the restored cluster, under a lease that is still
-//! renewed. It would block others for as long as the session lives. So whenever the session has reconnected, it compares
-//! the keys of its lease with the names that are in use. The store's revision would not always show a restore, because
-//! other clients may have written since.
+//! renewed. It would block others for as long as the session lives. So whenever the session has reconnected, it
+//! compares the keys of its lease with the names that are in use. The store's revision would not always show a restore,
+//! because other clients may have written since.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -20,8 +20,8 @@ use crate::wire::LeaseTimeToLiveRequest;
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
-/// Deletes the contender's key that was created at `revision`, or an earlier one of the same name that was restored from
-/// a backup. Has no effect on a later one, so a late copy of this transaction is harmless. If it compared only the
+/// Deletes the contender's key that was created at `revision`, or an earlier one of the same name that was restored
+/// from a backup. Has no effect on a later one, so a late copy of this transaction is harmless. If it compared only the
 /// lease, that copy could delete a later contender of the same name.
 pub(crate) fn delete_created_until(key: &str, revision: i64) -> Txn {
     let created = Compare::create_revision(key, Cmp::Less, revision.saturating_add(1));
@@ -82,7 +82,7 @@ impl State {
         let found = kv_client.call(&request, &[], CallKind::Read).await?;
         let revision = found.header.map_or(0, |header| header.revision);
         for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record) {
-            // The name stays in use until the key is gone, so that no new contender takes the key for its own.
+            // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
             if let Some(_name) = Names::claim_unused(&self.names, key)
                 && self.delete_key(&kv_client, key, revision).await?
             {

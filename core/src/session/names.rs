@@ -11,7 +11,7 @@ use crate::sync::locked;
 #[derive(Debug)]
 pub(super) struct Names {
     lease: i64,
-    /// The numbers in use, by what precedes the name: the prefix of the queue, and the mark of a shared contender.
+    /// The numbers in use, by what precedes the name: the prefix of the queue, and the marker of a shared contender.
     taken: Mutex<HashMap<String, BTreeSet<u32>>>,
 }
 

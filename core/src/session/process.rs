@@ -1,4 +1,4 @@
-//! The value of a session's record: it describes the process, for people who inspect locks.
+//! The value of a session's record: it describes the process, for operators who inspect locks.
 
 use std::time::{Duration, SystemTime};
 

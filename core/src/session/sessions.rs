@@ -58,7 +58,7 @@ impl Sessions {
     /// Joins the session with this TTL if it is Held, otherwise starts a new one.
     ///
     /// # Cancel safety
-    /// Safe: a separate task starts the session, and other callers can still join it. If nobody does, it ends after its
+    /// Safe: a separate task starts the session, and other callers can still join it. If none does, it ends after its
     /// TTL.
     pub(crate) async fn join(&self, ttl: Ttl, op: &'static str, deadline: Deadline) -> Result<Session> {
         for turn in 0..MAX_JOIN_ATTEMPTS {
@@ -69,8 +69,8 @@ impl Sessions {
                 () = self.0.tasks.closing() => return Err(Error::closed(op)),
             };
             match began {
-                // After the first turn, the session was started for this call. It is accepted even if its first renewal
-                // is already overdue.
+                // After the first attempt, the session was started for this call. It is accepted even if its first
+                // renewal is already overdue.
                 Ok(Ok(state)) => match Session::join(state, turn == 0) {
                     Some(session) => return Ok(session),
                     // Retired, lost or suspect in the meantime.
@@ -187,7 +187,7 @@ impl EndOnDrop<'_> {
 impl Drop for EndOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(lease) = self.lease.take() {
-            self.leases.end_in_background(lease, "the session could not begin");
+            self.leases.end_in_background(lease, "the session could not start");
         }
     }
 }

@@ -29,7 +29,7 @@ fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
 }
 
 #[tokio::test]
-async fn a_key_that_is_missing_in_an_old_answer_does_not_count_as_deleted() {
+async fn a_key_that_is_missing_in_an_old_response_does_not_count_as_deleted() {
     let server = Server::plain().await;
     let client = Client::connect(ClientConfig::new([server.endpoint()])).await.expect("connect");
     let kv_client = client.kv_client();
@@ -38,7 +38,7 @@ async fn a_key_that_is_missing_in_an_old_answer_does_not_count_as_deleted() {
     let ttl = Ttl::new("test", Duration::ZERO, Duration::from_secs(10)).expect("valid");
     let session = sessions.join(ttl, "test", Deadline::NEVER).await.expect("a session");
     session.delete_key(kv_client, "/k").await.expect("there is none");
-    // From here on, all answers are older than the fence.
+    // From here on, all responses are older than the fence.
     session.saw_fence(i64::MAX);
     let error = session.delete_key(kv_client, "/k").await.expect_err("it may exist");
     assert!(error.is_retryable(), "{error}");

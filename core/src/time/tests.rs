@@ -11,7 +11,7 @@ async fn a_deadline_is_absolute() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn never_stays_never_and_the_earlier_one_counts() {
+async fn the_earlier_deadline_applies_and_a_huge_one_is_never() {
     let soon = Deadline::after(Duration::from_millis(5));
     let late = Deadline::after(Duration::from_secs(5));
     assert_eq!(Deadline::NEVER.min(soon), soon);
@@ -38,7 +38,7 @@ async fn sleeping_until_a_past_moment_ends_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pauses_double_up_to_the_longest_and_begin_again() {
+async fn the_backoff_doubles_up_to_its_maximum_and_can_be_reset() {
     let (shortest, longest) = (Duration::from_millis(100), Duration::from_millis(350));
     let mut backoff = Backoff::new(shortest, longest);
     for expected in [shortest, shortest * 2, longest, longest] {

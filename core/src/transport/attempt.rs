@@ -22,7 +22,7 @@ pub(super) struct Attempt {
     target: Mutex<Option<AttemptTarget>>,
     /// When the endpoint was suspected first, in nanoseconds of the clock of [`BootTime`]. 0 if it was not.
     suspected: AtomicU64,
-    /// The number of parts of the answer received so far, and the number at the last check.
+    /// The number of parts of the response received so far, and the number at the last check.
     progress: AtomicU32,
     seen_progress: AtomicU32,
 }
@@ -58,19 +58,19 @@ impl Attempt {
         locked(&self.target).clone()
     }
 
-    /// Records that a part of the answer arrived.
+    /// Records that a part of the response arrived.
     pub(super) fn mark_progress(&self) {
         self.progress.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Whether a part of the answer arrived since the last call of this function. A large answer takes time, and the
-    /// server is not unresponsive while parts of it arrive.
+    /// Whether a part of the response arrived since the last call of this function. A large response takes time, and
+    /// the server is not unresponsive while parts of it arrive.
     pub(super) fn has_progressed(&self) -> bool {
         let progress = self.progress.load(Ordering::Relaxed);
         self.seen_progress.swap(progress, Ordering::Relaxed) != progress
     }
 
-    /// Call this when no answer came for a while. Requests a health probe of the endpoint. Only the first call also
+    /// Call this when no response came for a while. Requests a health probe of the endpoint. Only the first call also
     /// makes other requests avoid the endpoint: if the probe finds it healthy, only this request is slow. Returns the
     /// endpoint on the first call, then None.
     pub(super) fn suspect(&self) -> Option<Arc<Endpoint>> {
@@ -94,7 +94,7 @@ impl Attempt {
         self.target().is_some_and(|target| target.endpoint.replacements() != target.replacements)
     }
 
-    /// Takes the message back. Returns true if it was not sent yet; it then never will be.
+    /// Withdraws the message. Returns true if it was not sent yet; it then never will be.
     pub(super) fn withdraw(&self) -> bool {
         self.unsent.take().is_some()
     }

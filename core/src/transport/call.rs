@@ -21,8 +21,8 @@ use crate::wire::{Method, Request};
 const MAX_RENEWALS: u32 = 5;
 const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
 
-/// After this many attempts that met a change of rights, there is a pause before the next one. Before, the request is
-/// sent again at once, as etcd's own client does.
+/// After this many attempts that failed because permissions changed, there is a pause before the next one. Before, the
+/// request is sent again at once, as etcd's own client does.
 const IMMEDIATE_ATTEMPTS: u32 = 5;
 const AUTH_CHANGE_PAUSE: Duration = Duration::from_millis(5);
 
@@ -30,16 +30,16 @@ impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows.
     ///
     /// # Errors
-    /// The server's error, classified by its message. `DeadlineExceeded` if there was no answer at the deadline.
+    /// The server's error, classified by its message. `DeadlineExceeded` if there was no response at the deadline.
     /// `Unavailable` if no endpoint could be reached or the connection was lost. `maybe_applied` says whether a write
     /// may have been applied.
     ///
     /// # Cancel safety
-    /// Dropping the future discards the answer. A write that was sent may still be applied.
+    /// Dropping the future discards the response. A write that was sent may still be applied.
     pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
         let begun = BootTime::now();
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
-        // Boxed only if somebody listens, because a future that is instrumented takes its space twice.
+        // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.
         let response = match span.is_disabled() {
             true => self.response(&call, request).await,
             false => Box::pin(self.response(&call, request)).instrument(span).await,

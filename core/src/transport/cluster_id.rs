@@ -1,4 +1,4 @@
-//! Finds out from which cluster an answer comes, and which cluster a connection reaches.
+//! Determines which cluster a response comes from, and which cluster a connection reaches.
 
 use std::error::Error as StdError;
 
@@ -12,10 +12,10 @@ use super::http2::connection::Connection;
 use super::http2::grpc::PREFIX;
 use crate::wire::{StatusRequest, TxnRequest};
 
-/// Both answers are a header and a few numbers.
+/// Both responses are a header and a few numbers.
 const MAX_RESPONSE: usize = 64 << 10;
 
-/// The protobuf keys of field 1 as a message and as an integer. Each answer of etcd begins with its header, and that
+/// The protobuf keys of field 1 as a message and as an integer. Each response of etcd begins with its header, and that
 /// with the cluster id.
 const HEADER: u8 = 0x0a;
 const CLUSTER_ID: u8 = 0x08;
@@ -23,18 +23,18 @@ const CLUSTER_ID: u8 = 0x08;
 /// The gRPC prefix, two keys, the length of the header, and an integer of 64 bits.
 const MAX_START: usize = PREFIX + 3 + 10;
 
-/// The answer of a proxy, or of a member that does not serve requests.
+/// The response of a proxy, or of a member that does not serve requests.
 #[derive(Debug, thiserror::Error)]
 #[error("no etcd serves requests there: {0}")]
 pub(super) struct Refused(String);
 
-/// Asks which cluster `connection` reaches. Needs no user, no quorum and no proposal.
+/// Queries which cluster `connection` reaches. Needs no user, no quorum and no proposal.
 ///
 /// Costs one request. Since 3.6, etcd with authentication refuses a status request without a user. An empty transaction
 /// then follows, which needs no permission.
 ///
 /// # Errors
-/// [`Refused`], or the error of the connection. If the question is refused for good, the id is unknown.
+/// [`Refused`], or the error of the connection. If the request is refused permanently, the id is unknown.
 pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
     let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Again;
     let response = match connection.ask(None, &StatusRequest {}, MAX_RESPONSE).await {
@@ -49,7 +49,7 @@ pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
     }
 }
 
-/// The cluster id in an encoded answer.
+/// The cluster id in an encoded response.
 pub(super) fn of_response(response: &[u8]) -> u64 {
     of_start(response).unwrap_or(UNKNOWN_CLUSTER)
 }

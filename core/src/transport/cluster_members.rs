@@ -41,7 +41,7 @@ impl Transport {
                     let addresses = self.confirmed(advertised, Deadline::after(timeout), &mut foreign).await;
                     self.update_endpoints(addresses);
                 }
-                Err(error) if error.is_retryable() => tracing::debug!(%error, "the members are unknown for now"),
+                Err(error) if error.is_retryable() => tracing::debug!(%error, "the members could not be listed"),
                 Err(error) => {
                     if !std::mem::replace(&mut is_refused, true) {
                         tracing::warn!(
@@ -74,9 +74,9 @@ impl Transport {
             .collect()
     }
 
-    /// The advertised addresses at which members of this cluster answer. Those already in use are not asked. A member
-    /// that advertises `localhost` leads clients on other machines to whatever etcd runs there. Warns once of each
-    /// address in `foreign`.
+    /// The advertised addresses at which members of this cluster respond. Those already in use are not queried. A
+    /// member that advertises `localhost` leads clients on other machines to whatever etcd runs there. Warns once of
+    /// each address in `foreign`.
     async fn confirmed(
         &self,
         Advertised { cluster_id, mut addresses }: Advertised,
@@ -95,7 +95,7 @@ impl Transport {
             }
         }
         while let Some(response) = responses.join_next().await {
-            // Without an answer, the address is asked again at the next synchronization.
+            // Without a response, the address is queried again at the next synchronization.
             let Ok((address, Ok(Some(other)))) = response else { continue };
             if other == cluster_id || other == 0 || cluster_id == 0 {
                 addresses.insert(address);
@@ -118,19 +118,19 @@ impl Transport {
         let (kept, former): (Vec<_>, Vec<_>) =
             known.iter().cloned().partition(|endpoint| advertised.contains(endpoint.address()));
         if kept.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {
-            self.remove_endpoints(&former, "no member of the cluster any more");
+            self.remove_endpoints(&former, "no longer a member of the cluster");
         }
     }
 }
 
-/// The id of the cluster whose member answers first at an address of the host; None without an answer.
+/// The id of the cluster whose member answers first at an address of the host; None without a response.
 async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
     let request = MemberListRequest { linearizable: false };
     let response = ask_host(address, target, token.as_ref(), &request).await.ok()?;
     PbMemberListResponse::decode(response).ok().map(|list| cluster_id(&list))
 }
 
-/// Asks at all addresses of a host, on new connections, and returns the first answer.
+/// Sends the request to all addresses of a host, on new connections, and returns the first response.
 pub(super) async fn ask_host<R: Request>(
     address: &Address,
     target: &Target,
@@ -145,7 +145,7 @@ pub(super) async fn ask_host<R: Request>(
     Ok(select_ok(sockets.into_iter().map(ask)).await?.0)
 }
 
-/// 0 if the answer does not name a cluster. That of etcd's gRPC proxy does not.
+/// 0 if the response does not name a cluster. That of etcd's gRPC proxy does not.
 fn cluster_id(list: &PbMemberListResponse) -> u64 {
     list.header.as_ref().map_or(0, |header| header.cluster_id)
 }

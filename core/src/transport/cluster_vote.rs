@@ -2,7 +2,7 @@
 //!
 //! At the start, the majority of the addresses that answer within a short time decides. Later, another cluster takes
 //! over only if most addresses keep reporting it and none reports ours. Addresses that have never answered do not count
-//! then: `localhost` also stands for `::1`, where usually nothing listens.
+//! then: `localhost` also resolves to `::1`, where usually nothing listens.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use crate::time::BootTime;
 
-/// The id of an answer that names no cluster.
+/// The id of a response that names no cluster.
 pub(super) const UNKNOWN_CLUSTER: u64 = 0;
 
-/// How long the first answer waits for the other addresses, unless a majority is certain earlier.
+/// How long the first response waits for the other addresses, unless a majority is certain earlier.
 const MAX_START_WAIT: Duration = Duration::from_millis(500);
 
-/// For how long, and on how many connections in a row, an address must report another cluster before that counts. A load
-/// balancer with one stray member leads some of them to our cluster.
+/// For how long, and on how many connections in a row, an address must report another cluster before that counts. A
+/// load balancer with one member of another cluster leads some of them to our cluster.
 const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 const REPLACEMENT_REPORTS: u32 = 6;
 
@@ -36,15 +36,15 @@ pub(super) enum Outcome {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Voter {
-    /// Endpoints that are spellings of the same address have one vote.
+    /// Endpoints that resolve to the same address have one vote.
     socket: Option<SocketAddr>,
     /// The last id that the address reported. None if it has never answered.
     id: Option<u64>,
     /// When the first and the last of the uninterrupted reports of `id` came.
     reported: Option<(BootTime, BootTime)>,
-    /// How many these are.
+    /// The number of these reports.
     reports: u32,
-    /// When a probe last got no answer.
+    /// When a probe last got no response.
     failed: Option<BootTime>,
 }
 
@@ -106,7 +106,7 @@ impl ClusterVote {
         self.first_response.get_or_insert(now);
     }
 
-    /// Records an answer on a connection that was found to reach our cluster.
+    /// Records a response on a connection that was found to reach our cluster.
     pub(super) fn confirmed(&mut self, address: u32, now: BootTime) {
         if let Some(ours) = self.chosen {
             self.answered(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
@@ -164,7 +164,7 @@ impl ClusterVote {
         majority(&votes, self.tally(has_named_a_cluster).len())
     }
 
-    /// What the voters say, once for each socket address.
+    /// The votes, one for each socket address.
     fn tally<T: Ord>(&self, vote_of: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
         let message =
             self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), vote_of(voter)?)));

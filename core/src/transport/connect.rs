@@ -1,9 +1,9 @@
 //! Connecting: builds the transport and checks, within the dial timeout, that etcd answers and accepts the user.
 //!
-//! All endpoints are probed at once, and one healthy endpoint is enough. A silent one causes a delay of half a second, and
-//! only if its cluster id could change which cluster has the majority. Then
-//! the user is authenticated. A final read with the user's rights reveals any other refusal. A lazy client does the
-//! same in the background and repeats it until it succeeds.
+//! All endpoints are probed at once, and one healthy endpoint is enough. A silent one causes a delay of half a second,
+//! and only if its cluster id could change which cluster has the majority. Then the user is authenticated. A final read
+//! with the user's permissions reveals any other refusal. A lazy client does the same in the background and repeats it
+//! until it succeeds.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
@@ -144,7 +144,7 @@ impl Transport {
         let key = &self.0.router.shared.probe_key;
         let call = Call { op: OP, key, deadline, kind: CallKind::Read, sent: None };
         match self.call(call, &RangeRequest { key: key.clone(), ..RangeRequest::default() }).await {
-            // `PermissionDenied` also proves that the server knows the user, who may have rights to other keys.
+            // `PermissionDenied` also proves that the server knows the user, who may have permissions to other keys.
             Err(error) if error.kind() != ErrorKind::PermissionDenied => Err(error),
             _ => Ok(()),
         }
@@ -169,7 +169,7 @@ impl Transport {
             }
             if deadline.limit(probed.changed()).await.is_err() {
                 let within = format!("no endpoint answered within {dial_timeout:?}");
-                // An endpoint without a result is still waiting for the answer to its first probe.
+                // An endpoint without a result is still waiting for the response to its first probe.
                 let silent = endpoints.iter().filter(|endpoint| endpoint.failure().is_none());
                 let silent = silent.map(|endpoint| format!("{endpoint}: no answer"));
                 let causes: Vec<_> = failures.iter().map(|failure| failure.message.clone()).chain(silent).collect();

@@ -29,7 +29,7 @@ pub(super) struct ConnectionSet {
     unary: Connection,
     watch: Connection,
     keep_alive: Connection,
-    /// Cancelled when these connections are abandoned. Every task that waits for an answer on them must then stop
+    /// Cancelled when these connections are abandoned. Every task that waits for a response on them must then stop
     /// waiting.
     pub(super) abandoned: CancellationToken,
 }

@@ -1,4 +1,5 @@
-//! One endpoint, which is one address of a host: its connections, its health state, and the task that probes it when something looks wrong.
+//! One endpoint, which is one address of a host: its connections, its health state, and the task that probes it when
+//! something looks wrong.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -177,12 +178,12 @@ impl Endpoint {
     }
 
     /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. What is in
-    /// flight on the present one continues.
+    /// flight on the current one continues.
     pub(super) fn replace_connection(&self, class: TrafficClass) {
         self.connections.rcu(|connections| connections.with(class, self.connector.connection(class)));
     }
 
-    /// Checks the cluster id of an answer that came on the connection for `class`.
+    /// Checks the cluster id of a response that came on the connection for `class`.
     pub(super) fn check_cluster(&self, found: u64, class: TrafficClass) -> Result<(), tonic::Status> {
         self.shared.cluster.check(found).map_err(|wrong| {
             // The probe then uses a new connection, which asks for the cluster id.
@@ -315,7 +316,7 @@ impl Endpoint {
             Change::MarkedDown | Change::Disconnect => {
                 tracing::warn!(endpoint = %self, why, "an endpoint is not used until it works again")
             }
-            Change::DisconnectAgain => tracing::debug!(endpoint = %self, why, "endpoint still away"),
+            Change::DisconnectAgain => tracing::debug!(endpoint = %self, why, "endpoint still down"),
         }
         if matches!(change, Change::Disconnect | Change::DisconnectAgain) {
             self.disconnect();

@@ -61,8 +61,8 @@ const TOO_LARGE_FOR_PROXY: &str = "HTTP status 413";
 
 /// etcd's error messages (api/v3rpc/rpctypes/error.go of 3.4 to 3.7) with their class. The first match is used.
 ///
-/// An entry matches anywhere in the text, because gateways, the server's own client and the cancel reasons of watches
-/// wrap the messages.
+/// An entry matches anywhere in the message, because gateways, the server's own client and the cancel reasons of
+/// watches wrap the messages.
 const MESSAGES: &[(&str, ErrorClass)] = &[
     ("invalid auth token", STALE_TOKEN),
     ("revision of auth store is old", STALE_TOKEN),
@@ -130,13 +130,13 @@ fn by_message(text: &str) -> Option<ErrorClass> {
     MESSAGES.iter().find(|(message, _)| text.contains(message)).map(|&(_, class)| class)
 }
 
-/// Whether the text says that the token must be renewed. A watch has this text in its cancel reason.
+/// Whether the message says that the token must be renewed. A watch has this message in its cancel reason.
 pub(super) fn is_stale_token(text: &str) -> bool {
     by_message(text) == Some(STALE_TOKEN)
 }
 
-/// Whether rights were changed while the server handled the request. With a new token, or at once if the certificate
-/// identifies the user, the same request succeeds.
+/// Whether permissions were changed while the server handled the request. With a new token, or at once if the
+/// certificate identifies the user, the same request succeeds.
 pub(super) fn is_old_revision(text: &str) -> bool {
     text.contains("revision of auth store is old")
 }
@@ -162,7 +162,7 @@ pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
     }
 }
 
-/// Whether a proxy has answered instead of etcd, so that another endpoint may do better.
+/// Whether a proxy has answered instead of etcd, so that another endpoint may succeed.
 pub(super) fn is_proxy_error(status: &Status) -> bool {
     let text = status.message();
     match by_message(text) {
@@ -176,7 +176,7 @@ fn is_code_of_proxy(code: Code, text: &str) -> bool {
     match code {
         Code::Unavailable | Code::PermissionDenied | Code::Unauthenticated => !text.contains("etcdserver: "),
         Code::Unimplemented => text.is_empty(),
-        // Or the proxy cut the answer short.
+        // Or the proxy truncated the response.
         Code::Unknown => text.contains("grpc-status header missing"),
         _ => false,
     }
@@ -187,7 +187,7 @@ pub(super) fn is_etcd(text: &str) -> bool {
     text.contains("etcdserver: ") && !is_leader_error(text)
 }
 
-/// Classifies an answer of the server.
+/// Classifies a response of the server.
 fn by_status(code: Code, text: &str) -> ErrorClass {
     if let Some(class) = by_message(text) {
         return class;

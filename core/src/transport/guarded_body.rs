@@ -50,7 +50,7 @@ impl<B, F> GuardedBody<B, F> {
 
 /// The status of a stream whose endpoint was abandoned.
 pub(super) fn abandoned(endpoint: &Endpoint) -> Status {
-    Status::unavailable(format!("{endpoint} was left: it gave no answer"))
+    Status::unavailable(format!("{endpoint} was abandoned: it did not respond"))
 }
 
 impl<B, F> HttpBody for GuardedBody<B, F>

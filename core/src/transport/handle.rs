@@ -47,7 +47,8 @@ impl Transport {
         self.0.router.shared.tokens.current().header.is_some()
     }
 
-    /// Why no endpoint can be used at the moment, with the cause for each. None if one can, or if that is not known yet.
+    /// Why no endpoint can be used at the moment, with the cause for each. None if one can, or if that is not known
+    /// yet.
     pub(crate) fn why_unavailable(&self) -> Option<String> {
         let endpoints = self.endpoints();
         let causes: Option<Vec<_>> = endpoints.iter().map(|endpoint| Some(endpoint.failure()?.message)).collect();
@@ -63,7 +64,7 @@ impl Transport {
         self.0.router.shared.connected_since()
     }
 
-    /// Whether nothing answers at any endpoint.
+    /// Whether all endpoints are unreachable.
     pub(crate) fn is_unreachable(&self) -> bool {
         self.endpoints().iter().all(|endpoint| endpoint.state() == HealthState::Down)
     }
@@ -78,7 +79,7 @@ impl Transport {
         self.0.router.shared.tokens.username()
     }
 
-    /// The time until the present cluster is replaced.
+    /// The time until the current cluster is replaced.
     pub(crate) fn cluster_epoch(&self) -> ClusterEpoch {
         self.0.router.shared.cluster.epoch()
     }

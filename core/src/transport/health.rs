@@ -42,11 +42,11 @@ impl HealthState {
 /// What a request observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HealthSignal {
-    /// An answer arrived. This only matters if the endpoint is down.
+    /// A response arrived. This only matters if the endpoint is down.
     Answered,
-    /// A request was cancelled before its answer arrived. This triggers a probe, but the endpoint stays in use.
+    /// A request was cancelled before its response arrived. This triggers a probe, but the endpoint stays in use.
     RequestDropped,
-    /// There was no answer for a long time, or the member has no leader, or the connection broke.
+    /// There was no response for a long time, or the member has no leader, or the connection broke.
     Failed,
     /// The connection could not be established.
     Unreachable,
@@ -61,7 +61,7 @@ pub(super) enum Verdict {
     /// The member does not belong to our cluster.
     OtherCluster,
     Unreachable,
-    /// The connection, or the attempt to connect, gets no answer.
+    /// The connection, or the attempt to connect, gets no response.
     Silent,
 }
 

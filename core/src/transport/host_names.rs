@@ -89,7 +89,7 @@ impl Transport {
         let mut new = found.iter().filter(is_new).take(room).copied();
         let own = if is_located { None } else { new.next() };
         let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().at(socket))));
-        // Only now, so that its answer does not choose the cluster before the other addresses are known.
+        // Only now, so that its response does not choose the cluster before the other addresses are known.
         if let Some(socket) = own {
             first.locate(socket);
         }

@@ -1,4 +1,5 @@
-//! Probes the endpoints of a client that hears nothing from etcd, so that its status does not say `connected` for ever.
+//! Probes the endpoints of a client that receives nothing from etcd, so that its status does not say `connected`
+//! forever.
 
 use std::time::Duration;
 
@@ -6,7 +7,7 @@ use super::handle::Transport;
 use super::health::{HealthSignal, HealthState};
 use crate::time::{BootTime, jittered, sleep_until};
 
-/// After so long without any answer, one endpoint is probed.
+/// After this long without any response, one endpoint is probed.
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// If that one has not answered by then, all others are.

@@ -61,7 +61,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.is_empty()
     }
 
-    /// Whether a part of any answer arrived since the last call of this function.
+    /// Whether a part of any response arrived since the last call of this function.
     pub(super) fn any_has_progressed(&self) -> bool {
         self.attempts.iter().any(|attempt| attempt.attempt.has_progressed())
     }
@@ -73,8 +73,8 @@ impl<'a, F> InFlightAttempts<'a, F> {
             .all(|attempt| attempt.attempt.is_unresponsive() || attempt.attempt.is_connection_replaced())
     }
 
-    /// Call this when no answer came for a while. Requests health probes. If the request is a write that was not sent
-    /// yet, also takes it back. A read without room for another attempt drops one whose connection was replaced. Returns
+    /// Call this when no response came for a while. Requests health probes. If the request is a write that was not sent
+    /// yet, also withdraws it. A read that is at its limit of attempts drops one whose connection was replaced. Returns
     /// how many attempts were removed.
     pub(super) fn suspect(&mut self, kind: CallKind) -> u32 {
         for attempt in &self.attempts {
@@ -88,7 +88,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
             self.attempts.remove(index);
             return 1;
         }
-        // Otherwise a read keeps its attempts, because the first answer is used.
+        // Otherwise a read keeps its attempts, because the first response is used.
         if kind != CallKind::Write || self.withdraw_unsent() > 0 {
             return 0;
         }
@@ -97,7 +97,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
         withdrawn
     }
 
-    /// Takes back the attempts that were not sent. Returns the number of attempts that were sent, whose outcome is
+    /// Withdraws the attempts that were not sent. Returns the number of attempts that were sent, whose outcome is
     /// unknown.
     pub(super) fn withdraw_unsent(&self) -> u32 {
         self.attempts.iter().map(|attempt| u32::from(!attempt.attempt.withdraw())).sum()

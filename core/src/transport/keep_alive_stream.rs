@@ -1,7 +1,7 @@
 //! The raw keep-alive stream: sends lease ids, receives their remaining TTLs.
 //!
-//! etcd-client's own stream discards the first answer and cannot be opened without a live lease. etcd sends the
-//! response headers only together with the first answer, so opening the stream does not wait for them:
+//! etcd-client's own stream discards the first response and cannot be opened without a live lease. etcd sends the
+//! response headers only together with the first response, so opening the stream does not wait for them:
 //! [`KeepAlive::message`] receives them.
 
 use std::future::Future;
@@ -91,14 +91,14 @@ impl Transport {
 }
 
 impl KeepAlive {
-    /// The next answer; None when the server has ended the stream.
+    /// The next response; None when the server has ended the stream.
     ///
     /// # Errors
     /// The stream has failed and has ended. `Unauthenticated` means that its token is stale: renew the token and open
     /// another stream.
     ///
     /// # Cancel safety
-    /// Safe: no answer is lost.
+    /// Safe: no response is lost.
     pub(crate) async fn message(&mut self) -> Result<Option<KeepAliveResponse>> {
         self.open().await?;
         let State::Open(responses) = &mut self.state else { return Ok(None) };
@@ -117,8 +117,8 @@ impl KeepAlive {
         }
     }
 
-    /// Call this when answers are late. Requests a health probe of the endpoint. If nothing answers the probe, this
-    /// stream ends as soon as another endpoint is healthy. If the member does answer, the connection may be stuck, so
+    /// Call this when responses are late. Requests a health probe of the endpoint. If nothing answers the probe, this
+    /// stream ends as soon as another endpoint is healthy. If the member does respond, the connection may be stuck, so
     /// the next stream gets a new connection.
     pub(crate) fn suspect(&self) {
         if let Some(endpoint) = self.attempt.suspect() {

@@ -1,4 +1,4 @@
-//! Asks each member for its own status. Other requests go to any member, so these have connections of their own.
+//! Queries each member's status. Other requests go to any member, so these have connections of their own.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -22,8 +22,8 @@ const MAX_ADDRESSES: usize = 64;
 impl Transport {
     /// The status of each of these members, given by id and advertised URLs, or why there is none at the deadline.
     ///
-    /// The endpoints are asked too, because a member may advertise an address that cannot be reached from here. The id in
-    /// an answer decides whose status it is.
+    /// The endpoints are queried too, because a member may advertise an address that cannot be reached from here. The
+    /// id in a response decides whose status it is.
     pub(crate) async fn member_status(
         &self,
         members: &[(u64, &[String])],

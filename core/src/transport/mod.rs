@@ -5,21 +5,23 @@
 //! - `http2`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
 //! - `token`: the user's token, renewed once for all requests
-//! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and answers of others are refused
+//! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and responses of others are
+//!   refused
 //! - `traffic_class`, `connection_set`: three connections per endpoint, one for each class of traffic
 //! - `health`, `probe`, `shared_state`, `endpoint`: which endpoints can be used. Failing requests trigger a probe; the
 //!   probe decides.
 //! - `stream_affinity`, `picker`: round robin for unary requests, one common endpoint for the streams of a client
-//! - `attempt`, `guarded_body`, `router`: the path of every request and stream. Picks an endpoint and a connection, adds the
-//!   token and `hasleader`, and tries the next endpoint if one did not take the request.
+//! - `attempt`, `guarded_body`, `router`: the path of every request and stream. Picks an endpoint and a connection,
+//!   adds the token and `hasleader`, and tries the next endpoint if one did not take the request.
 //! - `handle`: [`Transport`], which a client has
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
-//! - `authentication`, `call`: the same with a new token, if etcd refuses the present one
+//! - `authentication`, `call`: the same with a new token, if etcd refuses the current one
 //! - `keep_alive_stream`, `watch_stream`: the raw streams
-//! - `idle_probe`: probes for a client that hears nothing from etcd
+//! - `idle_probe`: probes for a client that receives nothing from etcd
 //! - `host_names`: one endpoint for each address of a name
-//! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members, connecting
-//! - `member_status`: asks each member for its own status
+//! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members,
+//!   connecting
+//! - `member_status`: queries each member's status
 //!
 //! # Guarantees
 //! A request fails only at its deadline, with a definite error from the server, or, if it is a write, because its

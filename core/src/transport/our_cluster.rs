@@ -1,8 +1,9 @@
 //! The cluster that a client uses: admits connections that reach it, and follows it when it is replaced.
 //!
-//! A connection for unary requests carries nothing else until its cluster id is known. Streams change no key, so they do
-//! not wait for that: their first answer is checked before it is delivered. So is each unary answer, because an HTTP/2
-//! proxy may pass the requests of one connection to different members. [`ClusterVote`] decides; this file carries it out.
+//! A connection for unary requests carries nothing else until its cluster id is known. Streams change no key, so they
+//! do not wait for that: their first response is checked before it is delivered. Each unary response is checked too,
+//! because an HTTP/2 proxy may pass the requests of one connection to different members. [`ClusterVote`] decides; this
+//! file applies its decisions.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +16,7 @@ use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
 use crate::sync::locked;
 use crate::time::{BootTime, sleep_until};
 
-/// Why a connection or an answer is refused. Ids are hexadecimal, as in etcd's log.
+/// Why a connection or a response is refused. Ids are hexadecimal, as in etcd's log.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum WrongCluster {
     #[error("another cluster answers there: its id is {found:x}, ours is {ours:x}")]
@@ -25,7 +26,7 @@ pub(super) enum WrongCluster {
 }
 
 /// The time during which a client uses one cluster. The next cluster is not used while this value exists, so its owner
-/// can first give up what belongs to the old one.
+/// can first mark everything in the old one as lost.
 pub(crate) struct ClusterEpoch(watch::Receiver<()>);
 
 impl ClusterEpoch {
@@ -41,7 +42,7 @@ impl ClusterEpoch {
 }
 
 pub(super) struct OurCluster {
-    /// The id that answers are compared with, without a lock.
+    /// The id that responses are compared with, without a lock.
     id: AtomicU64,
     state: Mutex<State>,
     /// Wakes the connections that wait for the first decision.
@@ -86,7 +87,7 @@ impl OurCluster {
         self.reported.notify_waiters();
     }
 
-    /// Checks the cluster id of an answer.
+    /// Checks the cluster id of a response.
     pub(super) fn check(&self, found: u64) -> Result<(), WrongCluster> {
         let ours = self.id.load(Ordering::Acquire);
         match found == ours || found == UNKNOWN_CLUSTER || ours == UNKNOWN_CLUSTER {
@@ -95,8 +96,8 @@ impl OurCluster {
         }
     }
 
-    /// Decides whether a new connection to `address`, which reaches the cluster `found`, may be used. At the start, this
-    /// waits a short time for the other addresses.
+    /// Decides whether a new connection to `address`, which reaches the cluster `found`, may be used. At the start,
+    /// this waits a short time for the other addresses.
     ///
     /// # Cancel safety
     /// Safe: the next call completes a change of the cluster.

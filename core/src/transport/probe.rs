@@ -1,11 +1,11 @@
 //! Checks whether one endpoint answers and has a quorum.
 //!
-//! The probe is a linearizable read of a key that nobody writes. It needs the leader, but no rights beyond the client's
-//! own prefix: `PermissionDenied` also counts as an answer. It uses the connection for unary requests and costs a
-//! healthy member one request. If that connection stays silent, a second connection shows the reason: the first
-//! connection is stuck (blocked by a large answer, or dropped by a firewall), the member has no quorum, or nothing
-//! answers there. A second connection is also tried if the first reaches a learner, a member without a leader or another
-//! cluster, because a load balancer may pass it to another member.
+//! The probe is a linearizable read of a key that is never written. It needs the leader, but no permissions beyond the
+//! client's own prefix: `PermissionDenied` also counts as a response. It uses the connection for unary requests and
+//! costs a healthy member one request. If that connection stays silent, a second connection shows the reason: the first
+//! connection is stuck (blocked by a large response, or dropped by a firewall), the member has no quorum, or nothing
+//! answers there. A second connection is also tried if the first reaches a learner, a member without a leader or
+//! another cluster, because a load balancer may pass it to another member.
 
 use std::error::Error as StdError;
 use std::pin::pin;
@@ -31,18 +31,18 @@ use crate::wire::RangeRequest;
 /// attempt is for a TLS alert that arrives together with the request, which the client sees only as "broken pipe".
 const TRIES: u32 = 3;
 
-/// The answer holds a single key without its value.
+/// The response holds a single key without its value.
 const MAX_RESPONSE: usize = 64 << 10;
 
 pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
-    /// The cause in words; empty if the endpoint is alive.
+    /// The human-readable cause; empty if the endpoint is alive.
     pub(super) cause: String,
     /// Whether only another configuration will help.
     pub(super) is_permanent: bool,
-    /// Whether something has answered that is of no use.
+    /// Whether the connection reached a server that cannot be used.
     is_misdirected: bool,
-    /// The connection to use for unary requests, if the present one is stuck or misdirected.
+    /// The connection to use for unary requests, if the current one is stuck or misdirected.
     pub(super) replacement: Option<Connection>,
 }
 
@@ -85,7 +85,8 @@ impl<'a> Probe<'a> {
             tokio::time::sleep(timeout / 2).await;
             let result = self.run_on_new_connection(connector, &is_responding).await;
             if result.verdict == Verdict::Unreachable {
-                // The existing connections may stay silent for long, so they must be closed: not Unreachable, but Silent.
+                // The existing connections may stay silent for long, so they must be closed: not Unreachable, but
+                // Silent.
                 refusal.get_or_init(|| result.cause);
                 return std::future::pending().await;
             }
@@ -165,7 +166,7 @@ impl<'a> Probe<'a> {
         }
     }
 
-    /// Returns the cluster id of the answer.
+    /// Returns the cluster id of the response.
     async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
         let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
         connection

@@ -1,11 +1,10 @@
 //! Sends one unary request, and sends it again where that is safe: deadline, retries and hedged reads.
 //!
 //! The deadline covers all attempts. A request that was not sent is sent to another endpoint. A read that gets no
-//! answer for a second is also sent to another endpoint, and the first answer is used. A write that was sent waits for
-//! its own answer, because only the server knows whether it was applied. A write that may be repeated is sent to another
-//! endpoint after two seconds, if the first one does not answer a probe either: otherwise etcd is slow, and more copies
-//! would make it slower. [`RetryPolicy`] decides; this file carries it
-//! out.
+//! response for a second is also sent to another endpoint, and the first response is used. A write that was sent waits
+//! for its own response, because only the server knows whether it was applied. A write that may be repeated is sent to
+//! another endpoint after two seconds, if the first one does not answer a probe either: otherwise etcd is slow, and
+//! more copies would make it slower. [`RetryPolicy`] decides; this file applies its decisions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -51,10 +50,10 @@ impl Call<'_> {
             .ok_or_else(|| self.error(ErrorKind::ResourceExhausted).with_detail("a request of 2 GiB or more"))
     }
 
-    /// Decodes the answer.
+    /// Decodes the response.
     pub(super) fn read<R: Request>(&self, response: BytesMut) -> Result<R::Response> {
         R::Response::decode(response).map_err(|error| {
-            // The request was carried out even though its answer cannot be decoded.
+            // The request was executed even though its response cannot be decoded.
             self.error(ErrorKind::Malformed).with_source(error).with_maybe_applied(!self.kind.is_read())
         })
     }
@@ -74,7 +73,7 @@ impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows, but never with another token.
     ///
     /// # Errors
-    /// Those of [`call`](Self::call), and `Unauthenticated` if the token is stale.
+    /// Same as for [`call`](Self::call), and `Unauthenticated` if the token is stale.
     ///
     /// # Cancel safety
     /// As for [`call`](Self::call).
@@ -101,7 +100,7 @@ impl Transport {
         loop {
             if next == RetryDecision::Start {
                 if call.deadline.has_passed() {
-                    // Do not send after the deadline: the answer could still arrive before the timer fires.
+                    // Do not send after the deadline: the response could still arrive before the timer fires.
                     return Outcome::Response(Err(expired(call, policy, &attempts, last)));
                 }
                 let message = Outgoing::Message(message.clone());

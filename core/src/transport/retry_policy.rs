@@ -16,8 +16,8 @@ pub(crate) enum CallKind {
     ReadAtStreamEndpoint,
     /// Harmful: it is sent again only if it was certainly not applied.
     Write,
-    /// Harmless, because another copy changes nothing or can be undone: a grant with our own id, a revoke, a delete
-    /// of one incarnation of a key. Copies may arrive after the call has ended, and the caller must allow for that.
+    /// Harmless, because another copy changes nothing or can be undone: a grant with our own id, a revoke, a delete of
+    /// one generation of a key. Copies may arrive after the call has ended, and the caller must allow for that.
     Repeatable,
 }
 
@@ -81,8 +81,8 @@ impl RetryPolicy {
         }
     }
 
-    /// Call this when no answer came for a while. `withdrawn` attempts are reads that were dropped, or will never be sent.
-    /// `are_unresponsive` says that the endpoints of the others do not answer probes either.
+    /// Call this when no response came for a while. `withdrawn` attempts are reads that were dropped, or will never be
+    /// sent. `are_unresponsive` says that the endpoints of the others do not answer probes either.
     pub(super) fn silent(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         match self.kind {

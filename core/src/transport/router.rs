@@ -2,8 +2,8 @@
 //!
 //! Picks a connection: the path of the method determines the traffic class, the health state the endpoint. Adds the
 //! token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint. Reports to
-//! the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a load balancer,
-//! that is the only way to another member.
+//! the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a load
+//! balancer, that is the only way to another member.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -32,7 +32,7 @@ use super::shared_state::SharedState;
 use super::traffic_class::{TrafficClass, wants_token};
 use crate::wire::Method;
 
-/// After this time without an answer the endpoint is probed.
+/// After this time without a response the endpoint is probed.
 pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What all requests of a client share.
@@ -60,7 +60,7 @@ pub(super) fn channels(router: Arc<Router>) -> Channels {
     BoxCloneSyncService::new(tower::service_fn(route).map_err(BoxError::from))
 }
 
-/// `on_status` gets the text of the server's status, if it has one.
+/// `on_status` gets the message of the server's status, if it has one.
 ///
 /// Not an async function: its future would hold the original request as well as the one being sent.
 pub(super) fn route(
@@ -91,7 +91,7 @@ pub(super) fn route(
     }
 }
 
-/// Sends the message of `attempt` to `method` and returns the one message of the answer. The caller handles timeouts
+/// Sends the message of `attempt` to `method` and returns the one message of the response. The caller handles timeouts
 /// and silence.
 pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Attempt>) -> Result<BytesMut, Status> {
     let routed = RoutedRequest::new(router, grpc::head(method.path).into_parts().0, &attempt, false);
@@ -109,9 +109,9 @@ struct RoutedRequest<'a> {
     class: TrafficClass,
     head: request::Parts,
     attempt: &'a Attempt,
-    /// Whether to trigger a probe when there is no answer, and to fail when the endpoint is abandoned. False for the
-    /// attempts of a [`Call`](super::retry::Call), which triggers probes itself and whose writes must wait for their own
-    /// answer in any case.
+    /// Whether to trigger a probe when there is no response, and to fail when the endpoint is abandoned. False for the
+    /// attempts of a [`Call`](super::retry::Call), which triggers probes itself and whose writes must wait for their
+    /// own response in any case.
     is_guarded: bool,
     avoid: Vec<EndpointId>,
     /// Why each endpoint did not take the request.
@@ -196,7 +196,7 @@ impl<'a> RoutedRequest<'a> {
     ) -> Result<Response<Incoming>, BoxError> {
         let doubt_on_drop = ProbeOnDrop(Some(endpoint), self.class);
         if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
-            // Otherwise there would be nothing to compare the stream's first answer with.
+            // Otherwise there would be nothing to compare the stream's first response with.
             let unary = connections.connection(TrafficClass::Unary);
             Box::pin(async { wait_guarded(pin!(unary.establish()), connections, endpoint).await }).await?;
         }
@@ -228,7 +228,7 @@ fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
     }
 }
 
-/// Triggers a probe when there is no answer for a while. Fails when the endpoint is abandoned.
+/// Triggers a probe when there is no response for a while. Fails when the endpoint is abandoned.
 async fn wait_guarded<T>(
     mut sent: Pin<&mut impl Future<Output = Result<T, BoxError>>>,
     connections: &ConnectionSet,
@@ -247,8 +247,8 @@ async fn wait_guarded<T>(
     }
 }
 
-/// Triggers a probe when a request is dropped before its answer arrived. Without this, callers whose timeout is shorter
-/// than [`SILENCE_TIMEOUT`] would never detect a frozen member.
+/// Triggers a probe when a request is dropped before its response arrived. Without this, callers whose timeout is
+/// shorter than [`SILENCE_TIMEOUT`] would never detect a frozen member.
 struct ProbeOnDrop<'a>(Option<&'a Endpoint>, TrafficClass);
 
 impl ProbeOnDrop<'_> {

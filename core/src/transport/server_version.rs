@@ -8,7 +8,7 @@ use crate::time::Deadline;
 use crate::wire::StatusRequest;
 
 impl Transport {
-    /// Asks one member for its version. A user without the right to read it gets no warning.
+    /// Queries one member's version. A user without the permission to read it gets no warning.
     pub(super) async fn warn_of_version(self, deadline: Deadline) {
         let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
         if let Ok(status) = self.call(call, &StatusRequest {}).await
@@ -20,9 +20,9 @@ impl Transport {
 }
 
 /// Returns what is known to be wrong with this version of etcd, such as `3.5.5`: data loss, locks that can break, or
-/// stale answers. None if nothing is known, and for a text that is no version.
+/// stale responses. None if nothing is known, and for a string that is not a version.
 ///
-/// The text continues a sentence that begins with "this etcd". A client logs the same as a warning when it connects.
+/// The result continues a sentence that begins with "this etcd". A client logs the same as a warning when it connects.
 pub fn known_server_problem(version: &str) -> Option<&'static str> {
     Version::parse(version).and_then(Version::problem)
 }

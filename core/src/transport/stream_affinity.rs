@@ -1,6 +1,6 @@
 //! Keeps the watches and keep-alives of a client at the same endpoint.
 //!
-//! Keep-alives determine the endpoint, because their answers prove that it serves requests. Watch streams follow. An
+//! Keep-alives determine the endpoint, because their responses prove that it serves requests. Watch streams follow. An
 //! answered renewal therefore also shows that the member behind the watches is alive. This also applies after a
 //! keep-alive stream got stuck and was opened at another endpoint.
 
@@ -44,7 +44,7 @@ impl StreamAffinity {
         });
     }
 
-    /// Records that a renewal was answered at `endpoint`. The first answer determines the preferred endpoint.
+    /// Records that a renewal was answered at `endpoint`. The first response determines the preferred endpoint.
     pub(super) fn renewal_answered(&self, endpoint: EndpointId) {
         self.0.send_if_modified(|state| {
             let confirms = !state.is_confirmed;

@@ -1,4 +1,4 @@
-//! What requests make of answers that a real etcd gives rarely or never. They come from a small HTTP/2 server.
+//! How requests handle responses that a real etcd sends rarely or never. They come from a small HTTP/2 server.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -20,7 +20,7 @@ use crate::wire::{PutRequest, WatchRequest};
 
 const LONG: Duration = Duration::from_secs(20);
 
-/// An answer without a message: the HTTP status, and the gRPC status with its message, if any.
+/// A response without a message: the HTTP status, and the gRPC status with its message, if any.
 type Refusal = (u16, Option<(i32, &'static str)>);
 
 const OLD_REVISION: Refusal = (200, Some((3, "etcdserver: revision of auth store is old")));
@@ -70,7 +70,7 @@ async fn connect(config: &ClientConfig) -> (Transport, Tasks) {
 }
 
 #[tokio::test]
-async fn a_write_that_meets_changes_of_rights_is_sent_again_for_a_user_without_a_token() {
+async fn a_write_is_retried_after_a_permission_change_for_a_user_without_a_token() {
     let puts = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&puts);
     let config = serve(move |method| {
@@ -102,7 +102,7 @@ async fn a_write_that_a_proxy_answers_is_sent_again_only_if_the_proxy_has_refuse
 }
 
 #[tokio::test]
-async fn an_endpoint_whose_proxy_begins_to_answer_itself_is_left_after_one_stream_or_write() {
+async fn an_endpoint_whose_proxy_returns_errors_is_avoided_after_one_stream_or_write() {
     for (status, is_stream) in [(404, true), (502, false), (503, true), (504, false)] {
         let is_dead = Arc::new(AtomicBool::new(false));
         let dead = Arc::clone(&is_dead);

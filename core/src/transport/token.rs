@@ -3,7 +3,7 @@
 //! This module holds the token instead of etcd-client, so that streams, `raw()` and old clones all use the newest one.
 //! An Authenticate request costs the server 60–80 ms of bcrypt. So the token is renewed only when the server refuses
 //! it, and all refused requests wait for the same renewal. The renewal runs in its own task. Otherwise callers with a
-//! timeout shorter than bcrypt takes would start it again and again without ever finishing it.
+//! timeout shorter than bcrypt takes would restart it repeatedly without ever finishing it.
 
 use std::future::Future;
 use std::time::Duration;

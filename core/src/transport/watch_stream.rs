@@ -45,7 +45,7 @@ pub(crate) struct WatchStream {
     pub(crate) placement: StreamPlacement,
 }
 
-/// The answers of a watch stream.
+/// The responses of a watch stream.
 pub(crate) struct WatchResponses {
     messages: Streaming<WatchResponse>,
     attempt: Arc<Attempt>,
@@ -77,13 +77,13 @@ impl Transport {
 }
 
 impl WatchResponses {
-    /// The next answer; None when the server has ended the stream.
+    /// The next response; None when the server has ended the stream.
     ///
     /// # Errors
     /// The stream has failed and has ended.
     ///
     /// # Cancel safety
-    /// Safe: no answer is lost.
+    /// Safe: no response is lost.
     pub(crate) async fn message(&mut self) -> Result<Option<WatchResponse>> {
         let message = self.messages.message().await;
         // What has arrived so far belongs to this message.
@@ -91,7 +91,7 @@ impl WatchResponses {
         message.map_err(|status| error_class::into_error(OP, &[], &status))
     }
 
-    /// Whether a part of the next answer has arrived since the last call. A large one takes time on a slow network.
+    /// Whether a part of the next response has arrived since the last call. A large one takes time on a slow network.
     pub(crate) fn is_receiving(&self) -> bool {
         self.attempt.has_progressed()
     }
@@ -114,7 +114,7 @@ impl StreamPlacement {
         self.endpoint().is_some_and(|endpoint| self.router.picker.affinity.endpoint() == Some(endpoint))
     }
 
-    /// Records that the answers show that etcd's gRPC proxy is at the stream's endpoint.
+    /// Records that the responses show that etcd's gRPC proxy is at the stream's endpoint.
     pub(crate) fn found_grpc_proxy(&self) {
         if let Some(target) = self.attempt.target() {
             target.endpoint.grpc_proxy().cancel();
@@ -133,8 +133,8 @@ impl StreamPlacement {
         self.attempt.target().is_some_and(|target| target.endpoint.was_alive_after(time))
     }
 
-    /// Call this before leaving a silent stream. The next one gets a new connection, and avoids the endpoint until that has
-    /// answered a probe.
+    /// Call this before leaving a silent stream. The next one gets a new connection, and avoids the endpoint until that
+    /// has answered a probe.
     pub(crate) fn suspect(&self) {
         if let Some(endpoint) = self.attempt.suspect() {
             endpoint.replace_connection(TrafficClass::Watch);
@@ -176,7 +176,7 @@ async fn open(
     grpc.streaming(Request::new(body), PathAndQuery::from_static(WATCH), WatchCodec).await
 }
 
-/// Records each part of the answers that arrives.
+/// Records each part of the responses that arrives.
 struct ObservedBody {
     inner: Body,
     attempt: Arc<Attempt>,

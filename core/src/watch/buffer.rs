@@ -83,7 +83,8 @@ impl Buffer {
         self.change(|queue| queue.invalidate(why));
     }
 
-    /// Records that changes arrive, or since when they do not. After an overtake, that is up to the watch's next buffer.
+    /// Records that changes arrive, or since when they do not. After an invalidation, the watch's next buffer records
+    /// this.
     pub(super) fn set_disconnected_since(&self, since: Option<BootTime>) {
         let queue = self.queue();
         match since {
@@ -97,7 +98,7 @@ impl Buffer {
         self.change(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.reported));
     }
 
-    /// Whether the consumer will be told to read a snapshot.
+    /// Whether the consumer must read a snapshot.
     pub(super) fn needs_snapshot(&self) -> bool {
         let queue = self.queue();
         queue.gap || queue.invalidated.is_some()

@@ -18,7 +18,7 @@ use crate::monitoring::{Kind, Listed};
 use crate::tasks::Reading;
 use crate::time::{Backoff, BootTime};
 
-/// What reading a snapshot is called in errors.
+/// The name of the operation that reads a snapshot, for errors.
 const RESYNC: &str = "watch.resync";
 
 /// The pause between two attempts to read a snapshot.
@@ -51,7 +51,7 @@ pub(crate) struct Watch {
     backoff: Backoff,
     /// The errors that were already returned since the last successful snapshot.
     refused: Vec<ErrorKind>,
-    /// Lists the watch in the client's status, if it is one of the program's.
+    /// Lists the watch in the client's status, if the application created it.
     listed: Option<Listed>,
 }
 
@@ -105,14 +105,14 @@ impl Watch {
         }
     }
 
-    /// Lists the watch in the client's status, as the library's own watches are not.
+    /// Lists the watch in the client's status. The library's internal watches are not listed.
     pub(super) fn listed(mut self) -> Self {
         let monitor = self.watches.0.kv_client.transport().monitor();
         self.listed = Some(monitor.list(Kind::Watch, self.target.clone()));
         self
     }
 
-    /// For a consumer that others read its state from: that is only current after it has called
+    /// For a consumer whose state others read. That state is current only after the consumer has called
     /// [`Staleness::snapshot_applied`].
     pub(crate) fn applying_later(mut self) -> Self {
         self.applies_later = true;
@@ -128,7 +128,7 @@ impl Watch {
         self.requested_at
     }
 
-    /// Waits for the next update. Failures are logged and retried without limit.
+    /// Waits for the next update. Failures are logged and retried indefinitely.
     ///
     /// # Cancel safety
     /// Safe: an update is removed only when it is returned.
@@ -137,14 +137,14 @@ impl Watch {
             match self.try_next().await {
                 Ok(update) => return update,
                 Err(error) => {
-                    tracing::warn!(%error, "a watch cannot begin; trying again")
+                    tracing::warn!(%error, "a watch cannot start; trying again")
                 }
             }
         }
     }
 
-    /// As [`Watch::next`], but returns an error if the range cannot be read for a reason that does not pass by itself.
-    /// Each kind of error is returned once until a snapshot succeeds. The watch continues: call again.
+    /// As [`Watch::next`], but returns an error if the range cannot be read for a reason that is not transient. Each
+    /// kind of error is returned once until a snapshot succeeds. The watch continues: call again.
     ///
     /// # Errors
     /// PermissionDenied and other errors that a retry cannot fix.
@@ -168,7 +168,7 @@ impl Watch {
                 (self.seen, self.requested_at) = (snapshot.revision, requested_at);
                 self.target.staleness.snapshot_delivered(requested_at);
                 if self.needs_snapshot() {
-                    // The feed was overtaken while this snapshot waited for the consumer.
+                    // The feed was invalidated while this snapshot waited for the consumer.
                     self.target.staleness.snapshot_needed();
                 } else if !self.applies_later {
                     self.target.staleness.snapshot_applied();
@@ -207,7 +207,7 @@ impl Watch {
     }
 
     /// Reads the next snapshot and, if the watch has no feed, subscribes to the changes after it at once: the caller
-    /// may look for the result much later. Retries until etcd answers.
+    /// may poll for the result much later. Retries until etcd answers.
     async fn snapshot(&mut self) -> Result<Started> {
         let mut pause = Duration::ZERO;
         loop {
@@ -241,7 +241,8 @@ impl Watch {
                     return Ok(read);
                 }
                 Ok(Some(Err(error))) => error,
-                // The client closes, or its runtime has ended. The next read would not get as far as its pause.
+                // The client closes, or its runtime has ended. The next read would fail before its backoff, in a busy
+                // loop.
                 Ok(None) | Err(_) => {
                     self.backoff.pause().await;
                     continue;

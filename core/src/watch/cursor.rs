@@ -1,13 +1,13 @@
-//! The position of a watch: what it has seen, what an answer of the server means, and where to resume. No I/O.
+//! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
 use super::{Cause, Change};
 use crate::kv_client::Position;
 use crate::wire::WatchResponse;
 
-/// An answer of the server to one watch, decoded.
+/// A response of the server to one watch, decoded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Message {
-    /// The cluster id. 0 if unknown, as is the term: etcd's gRPC proxy omits both from some answers.
+    /// The cluster id. 0 if unknown, as is the term: etcd's gRPC proxy omits both from some responses.
     pub(super) cluster: u64,
     /// The raft term. It decreases only when the store is restored from a backup.
     pub(super) term: u64,
@@ -60,9 +60,9 @@ pub(super) struct Cursor {
     /// For a watch that starts at the current revision, until it has started: the revision up to which the consumer
     /// knows the state.
     now_after: Option<i64>,
-    /// Whether an answer has arrived.
+    /// Whether a response has arrived.
     has_begun: bool,
-    /// Whether a member that is behind the start may only lag behind the one that the start revision was read from.
+    /// Whether a member whose revision is below the start revision may merely be lagging.
     may_lag: bool,
     /// The id of the cluster, or 0 if unknown. Revisions of different clusters cannot be compared.
     cluster: u64,
@@ -85,7 +85,7 @@ impl Cursor {
         }
     }
 
-    /// Continues what was read. If that was another cluster, this is noticed.
+    /// Starts after a read. Detects if the read came from another cluster.
     pub(super) fn after(read: Position) -> Self {
         Self { cluster: read.cluster, ..Self::new(read.revision.saturating_add(1)) }
     }

@@ -4,11 +4,11 @@
 //! their positions, and no event is lost. So the task also opens a new stream when the token has become stale, and when
 //! the keep-alives have moved to another endpoint.
 //!
-//! A stream that is silent is asked for a sign of life, and left if there is none (`heartbeat.rs`).
+//! A silent stream gets a liveness check, and is replaced if the check gets no response (`heartbeat.rs`).
 //!
-//! Each creation has a time limit. If etcd answers other requests, but not the creation of a watch, the watch reads a
-//! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the answer if etcd refuses
-//! a watch, for example because the token that the proxy uses has expired.
+//! Each creation has a timeout. If etcd answers other requests, but not the creation of a watch, the watch reads a
+//! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the response if etcd
+//! refuses a watch, for example because the token that the proxy uses has expired.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::pin;
@@ -86,7 +86,7 @@ impl Handle {
 
     pub(super) fn add(&self, watch: Subscription) {
         self.load.fetch_add(1, Ordering::Relaxed);
-        // Fails only after the client was closed. Then nobody waits for this watch.
+        // Fails only after the client was closed. Then this watch has no consumer.
         self.commands.send(Command::Add(watch)).unwrap_or_default();
     }
 
@@ -100,11 +100,12 @@ struct Task {
     commands: mpsc::UnboundedReceiver<Command>,
     load: Arc<AtomicUsize>,
     watches: HashMap<i64, Subscription>,
-    /// The number of streams in a row that ended without an answer.
+    /// The number of streams in a row that ended without a response.
     failures: u32,
-    /// Whether the last stream has ended and no answer has arrived since.
+    /// Whether the last stream has ended and no response has arrived since.
     is_down: bool,
-    /// Whether a warning was logged that etcd does not answer the creation of watches. A watch that is created ends this.
+    /// Whether a warning was logged that etcd does not answer the creation of watches. A watch that is created ends
+    /// this.
     is_unanswered: bool,
     /// The number of streams in a row that did not reach the preferred endpoint.
     misplaced: u32,
@@ -132,7 +133,7 @@ impl Task {
             if let Some(since) = heartbeat.silent_since(BootTime::now()) {
                 self.watches.values().for_each(|watch| watch.fell_silent(since));
             }
-            // Those that came while the stream was being opened are cut off too.
+            // Watches that were added while the stream was being opened are disconnected too.
             while let Ok(command) = self.commands.try_recv() {
                 self.apply(command);
             }
@@ -239,11 +240,11 @@ impl Task {
                     }
                     match heartbeat.tick(ids.server(), now) {
                         Action::Wait | Action::Ask(CheckKind::PendingCreation) => {}
-                        // If the queue is full, the connection takes nothing, and no answer will come.
+                        // If the queue is full, the connection takes nothing, and no response will come.
                         Action::Ask(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
                         Action::Ask(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
                         Action::Ask(CheckKind::Probe) => placement.probe(),
-                        // A probe that was running already takes the place of ours.
+                        // A probe that was running already counts as ours.
                         Action::Unanswered(CheckKind::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
                             heartbeat.record_activity(at);
                         }
@@ -251,7 +252,7 @@ impl Task {
                             self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.last_activity()));
                             placement.suspect();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
-                            return Err(failed("no sign of life"));
+                            return Err(failed("no response to a liveness check"));
                         }
                     }
                     tick.set(sleep_until(heartbeat.due()));
@@ -271,12 +272,13 @@ impl Task {
         }
     }
 
-    /// Called when a creation is overdue. If etcd answers a read, gives up the watches whose creation is overdue.
+    /// Called when a creation is overdue. If etcd answers a read, abandons the watches whose creation is overdue.
     ///
     /// # Errors
     /// `Unavailable` if etcd does not answer the read either. The watches then resume on another stream.
     async fn check_unanswered(&mut self, requests: &mut Requests, ids: &mut WatchIds) -> Result<()> {
-        // If etcd is away, it may come back during the read. A snapshot for each watch would only add to its load then.
+        // If etcd is unavailable, it may recover during the read. A snapshot for each watch would only add to its load
+        // then.
         if self.transport.is_unreachable() || !self.transport.is_answering(Deadline::after(CHECK_TIMEOUT)).await {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
@@ -321,7 +323,7 @@ impl Task {
         request
     }
 
-    /// Passes an answer to its watch.
+    /// Passes a response to its watch.
     ///
     /// # Errors
     /// `Unauthenticated` if the stream's `token` is stale. `Unavailable` if a stale token may be the reason why a watch
@@ -352,7 +354,7 @@ impl Task {
         let Some(id) = id else { return Ok(FollowUp::Nothing) };
         self.is_unanswered &= !response.created;
         let Some(watch) = self.watches.get_mut(&id) else {
-            // Cancelled, or given up, before it was created.
+            // Cancelled, or abandoned, before it was created.
             return Ok(if response.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
         };
         Ok(match watch.answered(response) {
@@ -367,7 +369,7 @@ impl Task {
     }
 }
 
-/// What to do after an answer.
+/// What to do after a response.
 enum FollowUp {
     Nothing,
     Cancel(i64),

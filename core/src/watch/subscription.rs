@@ -1,4 +1,4 @@
-//! One watch, as its stream sees it: what to ask the server for, and what its answers mean for the consumer.
+//! One watch, as its stream sees it: what to ask the server for, and what its responses mean for the consumer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ const NOW: i64 = 0;
 /// How long after its snapshot a watch assumes that a member with a lower revision only lags, if no stream has failed.
 const MAX_LAG: Duration = Duration::from_secs(1);
 
-/// What an answer means for its watch.
+/// What a response means for its watch.
 pub(super) enum Progress {
     Continues,
     /// Changes are missing, so the consumer starts a new watch with a snapshot.
@@ -55,12 +55,12 @@ impl Subscription {
         self.is_answered
     }
 
-    /// The watch is created anew, on another stream.
+    /// The watch is created again, on another stream.
     pub(super) fn begin_again(&mut self) {
         self.is_answered = false;
     }
 
-    /// Passes an answer to the consumer. Returns whether the watch continues.
+    /// Passes a response to the consumer. Returns whether the watch continues.
     pub(super) fn answered(&mut self, response: WatchResponse) -> Progress {
         self.is_answered = true;
         if response.created && self.began.elapsed() > MAX_LAG {
@@ -108,7 +108,7 @@ impl Subscription {
         }
     }
 
-    /// The stream is given up. Its last sign of life was at `last_activity`.
+    /// The stream is abandoned. Its last activity was at `last_activity`.
     pub(super) fn fell_silent(&self, last_activity: BootTime) {
         self.buffer.set_disconnected_since(Some(last_activity));
     }

@@ -20,17 +20,17 @@ fn events(change: Change, coalesced: bool) -> Update {
 }
 
 #[test]
-fn an_incarnation_is_gone_when_it_is_deleted_or_another_one_is_seen() {
+fn a_generation_of_a_key_is_gone_when_it_is_deleted_or_another_one_is_seen() {
     let deleted = Change::delete(b"k".to_vec(), 9);
     assert!(events(deleted, false).shows_end(Some(5)));
     assert!(!events(put(5, 9), false).shows_end(Some(5)), "put again by its owner");
-    assert!(events(put(9, 9), true).shows_end(Some(5)), "coalescing hid the delete, not the new incarnation");
-    assert!(!events(put(9, 9), false).shows_end(None), "any incarnation will do");
+    assert!(events(put(9, 9), true).shows_end(Some(5)), "coalescing hid the delete, not the new generation");
+    assert!(!events(put(9, 9), false).shows_end(None), "any generation will do");
     assert!(!Update::Connected(false).shows_end(Some(5)));
 }
 
 #[test]
-fn the_end_of_an_earlier_incarnation_told_by_a_member_that_lags_is_no_news() {
+fn the_delete_of_an_earlier_generation_from_a_lagging_member_is_ignored() {
     let deleted = Change::delete(b"k".to_vec(), 4);
     assert!(!events(deleted, false).shows_end(Some(5)));
     assert!(!events(put(2, 3), false).shows_end(Some(5)));

@@ -1,4 +1,4 @@
-//! The messages for the administration of a cluster, and those that the user has encoded.
+//! The messages for cluster administration, and those that the user has encoded.
 
 use std::fmt;
 
@@ -48,7 +48,7 @@ const UNARY_METHODS: &[&str] = paths! {
 /// An encoded message of any type. `Debug` omits the content, which may be a password.
 #[derive(Default)]
 pub(crate) struct RawMessage {
-    /// The path of the method. Empty in an answer.
+    /// The path of the method. Empty in a response.
     path: &'static str,
     pub(crate) bytes: Vec<u8>,
 }

@@ -77,8 +77,8 @@ impl WatchRequest {
         Self { progress: Some(()), ..Self::default() }
     }
 
-    /// A creation that etcd refuses, because the range is empty. For the start revision, etcd 3.7 refuses it even before it
-    /// looks at the token.
+    /// A creation that etcd refuses, because the range is empty. For the start revision, etcd 3.7 refuses it even
+    /// before it looks at the token.
     pub(crate) fn empty_watch() -> Self {
         Self::create(0, b"0", b"0", -1, false)
     }

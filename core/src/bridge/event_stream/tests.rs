@@ -45,7 +45,7 @@ fn values(taken: Taken<u32>) -> (Vec<u32>, bool) {
 const SOON: Duration = Duration::from_secs(10);
 
 #[test]
-fn a_consumer_takes_all_there_is_and_is_notified_of_the_next() {
+fn a_consumer_takes_all_events_and_is_notified_of_the_next() {
     let (sender, events) = events();
     let (_notifier, notifications) = notify_loop(&events);
     assert_eq!(values(events.take(10)), (vec![], false));
@@ -54,7 +54,7 @@ fn a_consumer_takes_all_there_is_and_is_notified_of_the_next() {
         sender.send(Ok(value)).expect("open");
     }
     notifications.recv_timeout(SOON).expect("notified");
-    assert!(no_notification(&notifications), "once, however many came");
+    assert!(no_notification(&notifications), "one notification for any number of events");
     assert_eq!(values(events.take(3)), (vec![0, 1, 2], false));
     assert!(!events.wait(), "there is more already");
     assert_eq!(values(events.take(3)), (vec![3, 4], false));
@@ -100,7 +100,7 @@ fn without_a_wait_there_is_no_notification() {
 }
 
 #[test]
-fn waiting_takes_nothing_away_also_when_the_notify_loop_ends() {
+fn waiting_consumes_no_event_even_when_the_notify_loop_ends() {
     let (sender, events) = events();
     let (notifier, notifications) = notify_loop(&events);
     assert!(events.wait());
@@ -109,7 +109,7 @@ fn waiting_takes_nothing_away_also_when_the_notify_loop_ends() {
     sender.send(Ok(1)).expect("open");
     let (_notifier, notifications) = notify_loop(&events);
     notifications.recv_timeout(SOON).expect("notified");
-    assert!(!events.wait(), "still: nobody has taken it");
+    assert!(!events.wait(), "the event was not taken");
     assert_eq!(values(events.take(10)), (vec![1], false));
 }
 
@@ -176,14 +176,17 @@ fn an_error_is_an_event_among_others_and_a_panic_is_the_last() {
 
 /// A source may use timers, which need the runtime, even if it is polled on an application thread.
 #[test]
-fn a_source_that_sleeps_can_be_taken_from_on_any_thread() {
+fn a_source_with_timers_can_be_polled_on_any_thread() {
+    let (proceed, may_proceed) = tokio::sync::oneshot::channel::<()>();
     let source = stream::once(async {
-        // Long enough that it is not over before the first poll on a busy machine.
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        // On a busy machine, the sleep may be over at the first poll.
+        drop(may_proceed.await);
         Ok(7)
     });
     let events = Arc::new(EventStream::new(&runtime(), "test", source));
-    assert_eq!(values(events.take(1)), (vec![], false), "it has begun to sleep, here");
+    assert_eq!(values(events.take(1)), (vec![], false), "it has started to sleep on this thread");
+    drop(proceed);
     let (_notifier, notifications) = notify_loop(&events);
     if events.wait() {
         notifications.recv_timeout(SOON).expect("notified");
@@ -191,7 +194,7 @@ fn a_source_that_sleeps_can_be_taken_from_on_any_thread() {
     assert_eq!(values(events.take(1)).0, [7]);
 }
 
-/// Waits in a task until there is something.
+/// Waits in a task until the stream is ready.
 fn ready(events: &Arc<EventStream<u32>>) -> std::thread::JoinHandle<Result<()>> {
     let events = events.clone();
     std::thread::spawn(move || {
@@ -210,10 +213,10 @@ fn all_tasks_that_wait_are_woken_by_an_event_and_by_the_end() {
     let (one, two) = (ready(&events), ready(&events));
     sender.send(Ok(1)).expect("open");
     one.join().expect("no panic").expect("woken");
-    two.join().expect("no panic").expect("woken: nobody has taken it");
+    two.join().expect("no panic").expect("the event was not taken");
     ready(&events).join().expect("no panic").expect("it is still there");
     assert_eq!(values(events.take(10)), (vec![1], false));
-    assert!(no_notification(&notifications), "nobody has asked");
+    assert!(no_notification(&notifications), "no notification was requested");
     let last = ready(&events);
     drop(sender);
     last.join().expect("no panic").expect("woken");
@@ -221,11 +224,11 @@ fn all_tasks_that_wait_are_woken_by_an_event_and_by_the_end() {
 }
 
 #[test]
-fn ended_its_source_is_dropped_at_once_also_while_a_task_waits() {
+fn ending_drops_the_source_at_once_even_while_a_task_waits() {
     let (sender, events) = events();
     let waits = ready(&events);
     events.end();
-    assert!(sender.send(Ok(1)).is_err(), "nobody receives");
+    assert!(sender.send(Ok(1)).is_err(), "the receiver was dropped");
     waits.join().expect("no panic").expect("woken");
     assert_eq!(values(events.take(10)), (vec![], true));
 }
@@ -240,7 +243,7 @@ fn a_thread_that_waits_is_woken_by_an_event_and_by_the_end_and_otherwise_returns
     };
     let (one, two) = (waiting(), waiting());
     sender.send(Ok(1)).expect("open");
-    assert!(one.join().expect("no panic") && two.join().expect("no panic"), "nobody has taken it");
+    assert!(one.join().expect("no panic") && two.join().expect("no panic"), "the event was not taken");
     assert!(events.wait_timeout(Duration::ZERO), "it is still there");
     assert_eq!(values(events.take(10)), (vec![1], false));
     let last = waiting();

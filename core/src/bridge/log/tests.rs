@@ -3,7 +3,7 @@ use std::time::{Duration, Instant};
 
 use super::*;
 
-/// The levels and texts of the records that contain `about`, and how many records were dropped.
+/// The levels and strings of the records that contain `about`, and how many records were dropped.
 fn taken(log: &Log, about: &str) -> (Vec<(LogLevel, String)>, u64) {
     let (records, dropped) = log.take(usize::MAX);
     // Other tests in this process log too.
@@ -21,21 +21,21 @@ fn listening(max: LogLevel) -> (Arc<Log>, Arc<AtomicUsize>) {
 }
 
 #[test]
-fn each_listener_hears_its_levels_and_a_sentence_comes_before_its_fields() {
+fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
     let (loud, _) = listening(LogLevel::Debug);
     let (calm, _) = listening(LogLevel::Warn);
     tracing::debug!(key = "/a", "levels: a detail");
-    tracing::trace!("levels: nobody hears this");
-    tracing::warn!(count = 7, "levels: a worry");
+    tracing::trace!("levels: too verbose");
+    tracing::warn!(count = 7, "levels: a warning");
     tracing::error!(target: "h2::somebody_else", "levels: not ours");
-    let worry = (LogLevel::Warn, "levels: a worry count=7".to_owned());
+    let worry = (LogLevel::Warn, "levels: a warning count=7".to_owned());
     let detail = (LogLevel::Debug, "levels: a detail key=\"/a\"".to_owned());
     assert_eq!(taken(&loud, "levels:").0, [detail, worry.clone()]);
     assert_eq!(taken(&calm, "levels:").0, [worry]);
 }
 
 #[test]
-fn a_slow_listener_is_woken_once_and_loses_the_oldest_with_their_number() {
+fn a_slow_listener_is_woken_once_and_dropped_records_are_counted() {
     let (log, wakes) = listening(LogLevel::Error);
     for n in 0..CAPACITY + 3 {
         tracing::error!("slow: number {n}");
@@ -47,7 +47,7 @@ fn a_slow_listener_is_woken_once_and_loses_the_oldest_with_their_number() {
 }
 
 #[test]
-fn a_text_is_cut_where_it_gets_too_long_and_a_listener_that_is_gone_is_forgotten() {
+fn a_long_record_is_truncated_and_a_dropped_listener_is_removed() {
     let (log, wakes) = listening(LogLevel::Info);
     tracing::info!(key = "é".repeat(MAX), after = 1, "cut: a long key");
     let (records, _) = taken(&log, "cut:");
@@ -57,10 +57,10 @@ fn a_text_is_cut_where_it_gets_too_long_and_a_listener_that_is_gone_is_forgotten
 
     // Another test may be logging at this moment and still wake the listener. The next record removes it.
     drop(log);
-    tracing::info!("cut: nobody listens");
+    tracing::info!("cut: no listener");
     let end = Instant::now() + Duration::from_secs(10);
     while Arc::strong_count(&wakes) > 1 {
-        assert!(Instant::now() < end, "what would have woken it is not given back");
+        assert!(Instant::now() < end, "the wake function was not dropped");
         std::thread::yield_now();
     }
 }

@@ -12,7 +12,7 @@ async fn pause_after(backoff: &mut RestartBackoff, run: Duration) -> Duration {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pauses_grow_while_runs_are_short_and_a_long_run_ends_that() {
+async fn the_backoff_grows_after_short_runs_and_a_long_run_resets_it() {
     let shortest = Duration::from_millis(50);
     let mut backoff = RestartBackoff::new(shortest, Duration::from_secs(2));
     for expected in [shortest, shortest * 2, shortest * 4] {

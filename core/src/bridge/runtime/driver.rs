@@ -1,13 +1,13 @@
 //! Decides which thread runs the runtime: the driver thread, or an application thread that waits for a result.
 //!
-//! A request is fastest if the waiting thread itself reads the answer from the connection. Then no other thread must be
-//! woken to send the request or to pass on the answer. So if only one thread is waiting, it runs the runtime, including
-//! all other tasks. When it stops, it wakes no other thread, because usually the same thread soon makes the next call.
-//! The driver thread checks every [`CHECK_INTERVAL`] whether a thread runs the runtime. It takes over if there is none,
-//! or when it is woken. It ends the turn of an application thread after [`MAX_CHECKS_PER_TURN`] checks, because that
-//! thread blocks its signals meanwhile.
+//! A request is fastest if the waiting thread itself reads the response from the connection. Then no other thread must
+//! be woken to send the request or to pass on the response. So if only one thread is waiting, it runs the runtime,
+//! including all other tasks. When it stops, it wakes no other thread, because usually the same thread soon makes the
+//! next call. The driver thread checks every [`CHECK_INTERVAL`] whether a thread runs the runtime. It takes over if
+//! there is none, or when it is woken. It ends the turn of an application thread after [`MAX_CHECKS_PER_TURN`] checks,
+//! because that thread blocks its signals meanwhile.
 //!
-//! If several threads wait at once, the driver thread keeps running the runtime. Otherwise each answer would have to
+//! If several threads wait at once, the driver thread keeps running the runtime. Otherwise each response would have to
 //! wait until the runtime changes threads.
 
 use std::future::poll_fn;
@@ -24,7 +24,7 @@ use crate::sync::locked;
 use crate::time::Deadline;
 
 /// How often the driver thread checks whether an application thread runs the runtime. After an application thread has
-/// stopped, the runtime may stand still for at most two of these intervals.
+/// stopped, the runtime may be stalled for at most two of these intervals.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A turn lasts about 10 ms. Most requests are answered by then, and need no thread switch.
@@ -91,7 +91,7 @@ impl RuntimeDriver {
         }
     }
 
-    /// Ends the runtime and its threads for name lookups, but does not wait long for a lookup that hangs.
+    /// Shuts down the runtime and its DNS threads, but does not wait long for a lookup that hangs.
     pub(super) fn end(self) {
         self.runtime.shutdown_timeout(Duration::from_millis(500));
     }
@@ -157,14 +157,14 @@ impl RuntimeDriver {
     }
 }
 
-/// Whether this thread is ending and has already destroyed tokio's thread-local data. A destructor may still call us.
+/// Whether this thread is exiting and has already destroyed tokio's thread-local data. A destructor may still call us.
 pub(super) fn is_ending() -> bool {
     Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed())
 }
 
 impl Waiter<'_> {
-    /// If it is this thread's turn, runs the runtime until `work` has ended, the deadline has passed or the turn is over.
-    /// Returns the unfinished work. This thread then counts as one that waits without running the runtime.
+    /// If it is this thread's turn, runs the runtime until `work` has ended, the deadline has passed or the turn is
+    /// over. Returns the unfinished work. This thread then counts as one that waits without running the runtime.
     pub(super) fn run(&mut self, mut work: Work, deadline: Deadline) -> Option<Work> {
         if !self.is_driver {
             return Some(work);

@@ -28,7 +28,8 @@ pub(super) fn has_room() -> bool {
 fn bounds() -> Option<Range<usize>> {
     let mut attributes = std::mem::MaybeUninit::<libc::pthread_attr_t>::uninit();
     let (mut lowest, mut size) = (ptr::null_mut(), 0);
-    // SAFETY: the first call initialises `attributes` when it succeeds, and only then are they read, once, and destroyed.
+    // SAFETY: the first call initialises `attributes` when it succeeds, and only then are they read, once, and
+    // destroyed.
     unsafe {
         if libc::pthread_getattr_np(libc::pthread_self(), attributes.as_mut_ptr()) != 0 {
             return None;

@@ -34,7 +34,7 @@ fn start<T: Send + 'static>(runtime: &Runtime, work: impl Future<Output = T> + S
 }
 
 async fn driving_thread() -> ThreadId {
-    // In a separate task, as connections and sessions have.
+    // In a separate task, like connections and sessions.
     tokio::spawn(async { thread::current().id() }).await.expect("no panic")
 }
 
@@ -53,25 +53,28 @@ fn the_only_waiting_thread_runs_the_runtime_and_the_driver_thread_takes_over_aft
     // after, and after its turn was ended.
     for millis in [0, 30] {
         let (done, ended) = channel();
+        let (stop, stopped) = oneshot::channel::<()>();
         run(&runtime, async move {
             tokio::time::sleep(Duration::from_millis(millis)).await;
             tokio::spawn(async move {
+                drop(stopped.await);
                 tokio::time::sleep(Duration::from_millis(20)).await;
                 let _ = done.send(thread::current().id());
             });
         });
-        assert_ne!(ended.recv_timeout(LONG).expect("somebody does it"), own);
+        drop(stop);
+        assert_ne!(ended.recv_timeout(LONG).expect("the work completes"), own);
         become_driver(&runtime);
     }
     // The driver thread takes over again, and work that starts before that is done too.
     for _ in 0..100 {
         become_driver(&runtime);
-        assert_ne!(start(&runtime, driving_thread()).recv_timeout(LONG).expect("somebody does it"), own);
+        assert_ne!(start(&runtime, driving_thread()).recv_timeout(LONG).expect("the work completes"), own);
     }
 }
 
 #[test]
-fn other_waiting_threads_go_on_when_the_one_that_ran_the_runtime_has_finished() {
+fn other_waiting_threads_continue_when_the_one_that_ran_the_runtime_has_finished() {
     let runtime = new_runtime();
     for pause in [0, 1, 5, 20] {
         become_driver(&runtime);
@@ -122,7 +125,7 @@ fn work_of_others_is_done_during_a_long_wait_and_after_it() {
 }
 
 #[test]
-fn work_that_outlasts_the_timeout_goes_on_without_the_thread() {
+fn work_continues_in_the_background_after_the_timeout() {
     let runtime = new_runtime();
     for is_driver in [false, true] {
         if is_driver {
@@ -138,12 +141,12 @@ fn work_that_outlasts_the_timeout_goes_on_without_the_thread() {
         let came = runtime.wait_for(work, timeout, |left| ended.recv_timeout(left).is_ok());
         assert!(!came);
         drop(go);
-        ended.recv_timeout(LONG).expect("it goes on");
+        ended.recv_timeout(LONG).expect("it continues");
     }
 }
 
 #[test]
-fn a_stack_that_is_small_runs_nothing_but_its_own() {
+fn a_thread_with_a_small_stack_never_runs_the_runtime() {
     let runtime = new_runtime();
     become_driver(&runtime);
     let small = thread::Builder::new().stack_size(256 * 1024);
@@ -152,7 +155,7 @@ fn a_stack_that_is_small_runs_nothing_but_its_own() {
 }
 
 #[test]
-fn many_threads_that_come_and_go_all_get_their_answers() {
+fn many_concurrent_threads_all_get_their_results() {
     let runtime = new_runtime();
     thread::scope(|scope| {
         for thread in 0..6_u64 {
@@ -178,7 +181,7 @@ fn many_threads_that_come_and_go_all_get_their_answers() {
 }
 
 #[test]
-fn no_thread_of_ours_takes_a_signal_of_the_host_whoever_has_started_it() {
+fn all_library_threads_block_the_signals_of_the_application() {
     let runtime = new_runtime();
     become_driver(&runtime);
     // The blocking pool's threads, for name lookups for example, are started by the thread that runs the runtime.
@@ -213,7 +216,7 @@ fn a_waiting_thread_runs_the_runtime_only_briefly_and_with_its_signals_blocked()
 }
 
 #[test]
-fn a_write_to_a_connection_that_was_reset_ends_no_host() {
+fn a_write_to_a_reset_connection_raises_no_sigpipe() {
     let gives_none = thread::spawn(|| sigpipe_by(Socket::new)).join().expect("no panic");
     let gives_one = thread::spawn(|| sigpipe_by(|stream| stream)).join().expect("no panic");
     assert_eq!((gives_none, gives_one), (false, true), "such a write raises it, unless it is asked not to");
@@ -239,19 +242,19 @@ fn sigpipe_by<S: AsyncRead + AsyncWrite + Unpin>(make: impl FnOnce(TcpStream) ->
 }
 
 #[test]
-fn calls_that_are_answered_at_once_let_others_have_their_turn() {
+fn calls_that_complete_at_once_do_not_starve_other_tasks() {
     let runtime = new_runtime();
     become_driver(&runtime);
     let other = start(&runtime, async { tokio::time::sleep(Duration::from_millis(20)).await });
     let until = std::time::Instant::now() + LONG;
     while other.try_recv().is_err() {
-        assert!(std::time::Instant::now() < until, "nothing else goes on");
+        assert!(std::time::Instant::now() < until, "other tasks are starved");
         run(&runtime, async {});
     }
 }
 
 #[test]
-fn work_has_begun_when_begin_returns_and_goes_on_in_the_runtime() {
+fn work_has_started_when_begin_returns_and_continues_in_the_runtime() {
     let runtime = new_runtime();
     let (began, waits) = channel();
     let (go_on, gone_on) = oneshot::channel();
@@ -266,7 +269,8 @@ fn work_has_begun_when_begin_returns_and_goes_on_in_the_runtime() {
 
 #[test]
 fn a_destructor_at_the_end_of_a_thread_may_still_call() {
-    // If any test has paused tokio's clock, such a destructor can no longer read it. So this runs in a process of its own.
+    // If any test has paused tokio's clock, such a destructor can no longer read it. So this runs in a process of its
+    // own.
     const ALONE: &str = "GOCORE_ETCD_ALONE";
     if env::var_os(ALONE).is_none() {
         let mut alone = Command::new(env::current_exe().expect("this program"));

@@ -53,7 +53,7 @@ fn the_age_counts_from_when_the_content_was_last_the_newest() {
     assert!(file.read().unwrap().unwrap().1 >= day);
     assert!(file.touch(Duration::ZERO).unwrap());
     assert!(file.read().unwrap().unwrap().1 < day);
-    // What a killed program has left behind goes, and what another one is writing stays.
+    // The temporary file of a killed program is removed, but not that of a running one.
     for (name, time) in [("old", yesterday), ("new", wall_clock())] {
         let path = directory.path().join(format!(".{}{name}.tmp", file.name));
         File::create(path).unwrap().set_modified(time).unwrap();

@@ -21,7 +21,7 @@ fn snapshot(values: &[(String, Vec<u8>, i64)]) -> Snapshot {
 
 proptest! {
     #[test]
-    fn what_was_written_is_read_and_nothing_else_is(
+    fn a_file_round_trips_and_a_damaged_one_is_refused(
         values in prop::collection::vec((".{0,8}", prop::collection::vec(any::<u8>(), 0..8), any::<i64>()), 0..4),
         at in any::<prop::sample::Index>(),
         change in 1..=u8::MAX,
@@ -37,14 +37,14 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_behind_a_valid_checksum_are_no_panic(content in prop::collection::vec(any::<u8>(), 0..64)) {
+    fn arbitrary_bytes_with_a_valid_checksum_cause_no_panic(content in prop::collection::vec(any::<u8>(), 0..64)) {
         let file = [VERSION, &checksum(&content).to_le_bytes(), &content].concat();
         prop_assert!(decode(&owner(), &file).is_err());
     }
 }
 
 #[test]
-fn a_file_of_another_cluster_range_or_version_says_so() {
+fn a_file_of_another_cluster_range_or_version_is_refused_with_the_reason() {
     let file = encode(&owner(), snapshot(&[]));
     let other = |change: fn(&mut Owner)| {
         let mut owner = owner();

@@ -66,7 +66,7 @@ pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, S
         Ok(certificates) if certificates.is_empty() => Err("contains no certificate".to_string()),
         Ok(certificates) => Ok(certificates),
         // The parser's message could repeat a part of a key.
-        Err(_) => Err("is no PEM".to_string()),
+        Err(_) => Err("is not valid PEM".to_string()),
     }
 }
 

@@ -3,8 +3,8 @@
 //! - Keys on the curve P-521, which `etcd --auto-tls` generates. ring does not support this curve. The other crypto
 //!   provider of rustls does, but in a program with two providers rustls panics wherever it has to choose one by
 //!   itself.
-//! - A self-signed certificate that is itself the configured authority, as `openssl req -x509` creates it. It is marked
-//!   as an authority, and webpki refuses such a certificate for a server.
+//! - A self-signed certificate that is itself the configured CA, as `openssl req -x509` creates it. It is marked as a
+//!   CA, and webpki refuses such a certificate for a server.
 
 use std::sync::{Arc, LazyLock, OnceLock};
 
@@ -67,7 +67,7 @@ impl SignatureVerificationAlgorithm for P521 {
 #[derive(Debug)]
 pub(super) struct ServerVerifier {
     webpki: Arc<WebPkiServerVerifier>,
-    /// The configured authorities, without those of the system.
+    /// The configured CA certificates, without those of the system.
     given: Vec<CertificateDer<'static>>,
 }
 
@@ -124,7 +124,7 @@ impl ServerCertVerifier for ServerVerifier {
     }
 }
 
-/// Whether the certificate was refused only because it is marked as an authority.
+/// Whether the certificate was refused only because it is marked as a CA.
 fn is_authority(error: &Error) -> bool {
     let Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
     matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity))

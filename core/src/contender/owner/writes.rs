@@ -50,8 +50,8 @@ impl Owner {
                 .when(Compare::mod_revision(self.contender.as_str(), Cmp::Equal, *seen))
                 .then(Op::put_under(self.contender.as_str(), value, lease))
                 .otherwise(Op::get(self.contender.as_str()));
-            // This transaction, and any earlier one whose answer was lost, can only be applied as long as nothing was
-            // written after `seen`. So what the next read shows is final.
+            // This transaction, and any earlier one whose response was lost, can only be applied as long as nothing was
+            // written after `seen`. So the result of the next read is final.
             let committed = self.while_held(op, kv_client.commit(txn, CallKind::Repeatable)).await;
             let result = committed.map_err(|error| self.unless_lost(op, error))?;
             if result.succeeded {
@@ -70,7 +70,8 @@ impl Owner {
         }
     }
 
-    /// Waits for the answer to a write. Fails with `Lost` if the ownership ends first; the write may still be applied.
+    /// Waits for the response to a write. Fails with `Lost` if the ownership ends first; the write may still be
+    /// applied.
     pub(crate) async fn while_held<T>(&self, op: &'static str, write: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             biased;

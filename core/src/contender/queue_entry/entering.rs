@@ -1,4 +1,4 @@
-//! Enters a queue: puts the contender's key once, also if answers are lost.
+//! Enters a queue: puts the contender's key once, also if responses are lost.
 
 use super::{Entered, QueueEntry};
 use crate::contender::AcquireRequest;
@@ -10,11 +10,11 @@ use crate::session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 
-/// After more lost answers than this in a row, return an error instead of trying again: the network is not the cause.
+/// After more lost responses than this in a row, return an error instead of trying again: the network is not the cause.
 const MAX_LOST_RESPONSES: u32 = 4;
 
 impl QueueEntry {
-    /// Puts the key, or finds that an earlier attempt whose answer was lost has put it.
+    /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<Entered> {
         let tasks = self.contenders.tasks.clone();
         let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
@@ -41,8 +41,8 @@ impl QueueEntry {
                     }
                     return Err(error.or_key(request.key));
                 }
-                // The server has answered, so nothing can be applied later. But a full store reports this error also for
-                // a write that it has applied.
+                // The server has answered, so nothing can be applied later. But a full store reports this error also
+                // for a write that it has applied.
                 Err(error) if error.kind() == ErrorKind::ResourceExhausted => {
                     let found = kv_client.get(self.key.as_str().into()).await;
                     let lease = self.session()?.lease().id();
@@ -63,7 +63,7 @@ impl QueueEntry {
                         return Err(error.or_key(request.key));
                     }
                     attempt = kv_client.clone();
-                    tracing::debug!(%error, key = self.key, "the answer was lost: raising the fence");
+                    tracing::debug!(%error, key = self.key, "the response was lost: raising the fence");
                     self.raise_fence(request).await?;
                     // No older transaction can be applied any more. The next attempt shows whether one was.
                     continue;

@@ -58,8 +58,8 @@ impl QueueEntry {
         }
     }
 
-    /// Reports the place in the queue, if the caller requested it. The keys are counted once, at the revision at which
-    /// we entered, or at the current one if that revision was compacted.
+    /// Reports the position in the queue, if the caller requested it. The keys are counted once, at the revision at
+    /// which we entered, or at the current one if that revision was compacted.
     async fn report_place(
         &self,
         kv_client: &KvClient,
@@ -101,7 +101,7 @@ impl QueueEntry {
         }
     }
 
-    /// Whether there is nobody to wait for at this moment.
+    /// Whether there is no predecessor to wait for at this moment.
     pub(crate) async fn is_next(
         &self,
         kv_client: &KvClient,
@@ -132,9 +132,9 @@ impl QueueEntry {
     /// Returns the result of the mode's reads, and their revision. Fails if our key is gone.
     ///
     /// After a delete event, a serializable read from the member that sent the event comes first. If it shows our key
-    /// and nobody to wait for, this confirms our turn, even if the member lags: no contender can enter before us
-    /// later, and our key may be deleted after any read. This saves the round trip to the quorum, and waiting for the
-    /// writes of others. Any other result is checked with a linearizable read.
+    /// and no predecessor to wait for, this confirms our turn, even if the member lags: no contender can enter before
+    /// us later, and our key may be deleted after any read. This saves the round trip to the quorum, and waiting for
+    /// the writes of others. Any other result is checked with a linearizable read.
     async fn read_queue(
         &self,
         kv_client: &KvClient,

@@ -38,7 +38,7 @@ fn an_instance_that_cannot_be_read_any_more_is_removed_and_added_when_it_can() {
 }
 
 #[test]
-fn an_instance_of_another_service_is_none_of_ours_and_may_become_so() {
+fn an_instance_of_another_service_is_ignored_until_its_name_changes() {
     let mut tracker = tracker();
     let (ours, other) = (Descriptor::new("a", "b/1", "h:1"), Descriptor::new("a/b", "1", "h:1"));
     assert_eq!(tracker.update(put("a/b/1", other.to_value(), 5)), []);
@@ -48,7 +48,7 @@ fn an_instance_of_another_service_is_none_of_ours_and_may_become_so() {
 }
 
 #[test]
-fn what_was_missed_is_told_in_the_order_of_its_revisions_and_what_went_comes_last() {
+fn missed_changes_are_reported_in_revision_order_and_removals_last() {
     let mut tracker = tracker();
     let [one, two, moved, three] =
         [("1", "h:1"), ("2", "h:2"), ("2", "h:9"), ("3", "h:3")].map(|(id, address)| Descriptor::new("a", id, address));
@@ -140,7 +140,7 @@ fn apply(known: &mut BTreeMap<String, Descriptor>, event: ServiceEvent) -> Resul
 
 proptest! {
     #[test]
-    fn the_events_add_up_to_the_truth_whatever_was_missed(steps in prop::collection::vec(step(), 0..60)) {
+    fn applying_the_events_gives_the_state_of_etcd_whatever_was_missed(steps in prop::collection::vec(step(), 0..60)) {
         let (mut tracker, mut known) = (tracker(), BTreeMap::new());
         let mut store: BTreeMap<usize, (u8, i64)> = BTreeMap::new();
         let (mut revision, mut told) = (1, 0);

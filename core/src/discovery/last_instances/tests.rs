@@ -20,14 +20,14 @@ fn last() -> LastInstances {
 }
 
 #[test]
-fn instances_that_lose_etcd_one_after_another_stay_together() {
+fn instances_that_expire_one_after_another_are_all_kept() {
     let mut last = last();
     assert_eq!(shown(&mut last, [(1, "1 2 3 4"), (50, "1 2 3"), (90, "1 3"), (95, "3"), (96, "")]), "1 2 3");
     assert_eq!(last.until(), Some(at(196)));
 }
 
 #[test]
-fn however_many_instances_lose_etcd_together_all_stay() {
+fn any_number_of_instances_that_expire_together_are_kept() {
     let ids = Vec::from_iter((0..MAX_REMOVED + 1_000).map(|id| id.to_string())).join(" ");
     let kept = shown(&mut last(), [(1, &ids), (2, "")]);
     assert_eq!(kept.split_whitespace().count(), MAX_REMOVED + 1_000);
@@ -40,7 +40,7 @@ fn an_instance_that_has_come_back_is_not_kept_twice() {
 }
 
 #[test]
-fn the_last_instances_go_when_others_come_or_the_time_is_over() {
+fn the_last_instances_are_removed_when_others_register_or_after_the_timeout() {
     let mut last = last();
     assert_eq!(shown(&mut last, [(1, "1 2"), (2, ""), (50, ""), (60, "3")]), "3");
     assert_eq!(

@@ -21,7 +21,7 @@ fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succee
 }
 
 #[test]
-fn a_hundred_threads_at_the_same_moment_are_a_single_try() {
+fn only_one_of_many_concurrent_threads_tries_a_failed_instance() {
     for _ in 0..20 {
         let (health, together) = (Health::default(), std::sync::Barrier::new(100));
         health.failed(at(1));

@@ -30,7 +30,7 @@ fn shares<'a>(times: usize, mut pick: impl FnMut(usize) -> Option<&'a ListedInst
 }
 
 #[test]
-fn a_failed_instance_is_left_out_and_the_others_share_its_turns() {
+fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     all[1].health().failed(BootTime::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
@@ -73,7 +73,7 @@ fn threads_that_pick_once_share_the_instances_evenly() {
 }
 
 #[test]
-fn filters_have_turns_of_their_own() {
+fn each_filter_has_its_own_round_robin_position() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     let is_odd = |instance: &Descriptor| instance.id == "1" || instance.id == "3";
     let options = [
@@ -109,7 +109,7 @@ fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
 }
 
 #[test]
-fn an_instance_without_weight_does_not_stand_in_for_those_that_are_avoided() {
+fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
     let (all, picker, weighted) = (instances(["1", "0", "2"]), Picker::new(), PickOptions::new().weighted(true));
     all[0].health().failed(BootTime::now());
     all[2].health().failed(BootTime::now());
@@ -119,7 +119,7 @@ fn an_instance_without_weight_does_not_stand_in_for_those_that_are_avoided() {
 }
 
 #[test]
-fn a_weight_is_a_share() {
+fn calls_are_proportional_to_weights() {
     let (all, picker, weighted) =
         (instances(["3", "none", "0", "0.5"]), Picker::new(), PickOptions::new().weighted(true));
     let picked = shares(4_500, |_| picker.with_options(&all, &weighted));
@@ -146,7 +146,7 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
             assert!(count(&before, id).abs_diff(share) < 100, "{id}: {}", count(&before, id));
         }
         for (before, after) in before.iter().zip(place(&all[1..].into(), weighted)) {
-            assert!(*before == after || before == "0", "only the keys of the one that went have moved");
+            assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
         all[0].health().failed(BootTime::now());
         assert_eq!(place(&all, weighted), place(&all[1..].into(), weighted), "as if it were gone");
@@ -176,7 +176,7 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
 }
 
 #[test]
-fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_living_instance() {
+fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() {
     let weighted = PickOptions::new().weighted(true);
     for options in [weighted.clone(), weighted.key("k"), PickOptions::new().key("k").prefer("zone", "a")] {
         for living in ["0", "1", "2", "3"] {

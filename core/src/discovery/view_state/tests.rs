@@ -27,7 +27,7 @@ fn ids(updater: &ViewUpdater) -> Vec<String> {
 }
 
 #[test]
-fn a_view_never_shows_instances_that_never_were_together() {
+fn a_view_shows_only_lists_that_existed() {
     let mut updater = updater();
     let kvs = vec![instance("old", 4)];
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs })), at(2));
@@ -43,7 +43,7 @@ fn a_view_never_shows_instances_that_never_were_together() {
 }
 
 #[test]
-fn only_other_instances_are_a_new_version_and_so_is_the_first_reading_of_none() {
+fn the_version_increases_at_the_first_read_and_when_the_instances_change() {
     let mut updater = updater();
     assert_eq!(updater.state().progress.version, 0);
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(2));

@@ -13,7 +13,7 @@ use crate::error::{Error, ErrorKind, Result};
 #[derive(Debug)]
 pub(super) struct Status {
     state: CandidacyState,
-    /// The last failure that does not pass by itself, unless a campaign has succeeded since.
+    /// The last failure that is not transient, unless a campaign has succeeded since.
     failure: Option<Error>,
     /// The number of such failures so far.
     failures: u64,
@@ -42,11 +42,11 @@ impl Status {
         self.leadership.take()
     }
 
-    /// A campaign has failed and will be tried again. Consumers see a failure that does not pass by itself, but not a
+    /// A campaign has failed and will be tried again. Consumers see a failure that is not transient, but not a
     /// repetition of it.
     pub(super) fn failed(&mut self, error: Error) {
         let is_lost = error.kind() == ErrorKind::Lost;
-        // A place in the queue may be lost before the candidates ahead were counted.
+        // A position in the queue may be lost before the candidates ahead were counted.
         if is_lost || self.state != (CandidacyState::Waiting { place: None }) {
             self.state = CandidacyState::Lost;
         }
@@ -112,7 +112,7 @@ impl Seen {
         }
         let state = match (self.state, status.state) {
             (Some(seen), now) if seen == now => return None,
-            // A slow consumer must not take two leaderships for one.
+            // A slow consumer must not mistake two leaderships for one.
             (Some(CandidacyState::Leading { .. }), CandidacyState::Leading { .. }) => CandidacyState::Lost,
             (_, now) => now,
         };

@@ -25,7 +25,7 @@ impl CandidateQueue {
     }
 
     /// Applies an update of the watch. Returns a changed leader, a changed value of the leader's key, or `Some(None)`
-    /// when nobody leads any more.
+    /// when there is no leader any more.
     pub(super) fn update(&mut self, update: Update) -> Option<Option<KeyValue>> {
         let settled = match update {
             Update::Connected(_) => false,

@@ -27,7 +27,7 @@ impl Content for KeyMap {
     }
 }
 
-/// Prepares changes, so that readers are locked out only for a moment.
+/// Prepares changes, so that readers are blocked only briefly.
 #[derive(Debug, Default)]
 pub(super) struct KeyMapUpdater {
     progress: Progress,
@@ -54,7 +54,7 @@ impl KeyMapUpdater {
         }
     }
 
-    /// Shows what may be shown.
+    /// Publishes the pending changes if they form a consistent state.
     pub(super) fn apply(&mut self, map: &mut KeyMap) {
         if self.is_settled {
             self.progress.version += 1;

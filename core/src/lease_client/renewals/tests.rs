@@ -20,7 +20,7 @@ fn a_renewal_is_due_at_about_a_third_of_the_ttl() {
 }
 
 #[test]
-fn where_answers_are_late_renewals_are_early_and_silence_is_noticed_later() {
+fn where_responses_are_late_renewals_are_early_and_silence_is_noticed_later() {
     let start = BootTime::now();
     let mut renewals = Renewals::default();
     renewals.set_response_delay(4 * SECOND);
@@ -33,7 +33,7 @@ fn where_answers_are_late_renewals_are_early_and_silence_is_noticed_later() {
 }
 
 #[test]
-fn what_would_be_lost_first_is_renewed_first() {
+fn the_lease_that_expires_first_is_renewed_first() {
     let now = BootTime::now();
     let mut renewals = Renewals::default();
     for id in 0..100 {
@@ -69,7 +69,7 @@ fn a_lease_without_confirmation_expires_in_time() {
 }
 
 #[tokio::test]
-async fn who_waits_learns_that_a_renewal_is_overdue_and_that_it_was_confirmed_after_all() {
+async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() {
     let start = BootTime::now().minus(6 * SECOND);
     let mut renewals = Renewals::default();
     let lease = lease(1, 10, start);
@@ -98,7 +98,7 @@ async fn who_waits_learns_that_a_renewal_is_overdue_and_that_it_was_confirmed_af
 }
 
 #[test]
-fn silence_is_no_answer_at_all_not_a_long_queue() {
+fn a_slow_stream_does_not_count_as_silent() {
     let start = BootTime::now();
     let mut renewals = Renewals::default();
     for id in 0..10 {
@@ -107,7 +107,7 @@ fn silence_is_no_answer_at_all_not_a_long_queue() {
     let now = start.plus(5 * SECOND);
     while renewals.next_to_send(now).is_some() {}
     assert!(!renewals.is_silent(now.plus(SECOND)));
-    // One answer per second is slow, but not silent.
+    // One response per second is slow, but not silent.
     for id in 0..3 {
         let then = now.plus(SECOND * (id as u32 + 1));
         assert!(!renewals.is_silent(then));
@@ -117,7 +117,7 @@ fn silence_is_no_answer_at_all_not_a_long_queue() {
 }
 
 #[test]
-fn patience_grows_with_streams_that_bring_no_answer() {
+fn the_silence_timeout_grows_after_streams_without_a_response() {
     let start = BootTime::now();
     let mut renewals = Renewals::default();
     renewals.add(lease(1, 2, start));
@@ -147,7 +147,7 @@ fn a_lease_that_ends_the_stream_twice_is_renewed_alone() {
     assert_eq!(renewals.next_to_send(now), Some(1));
     assert!(renewals.stream_ended(true).is_none(), "once may be chance");
     assert_eq!(renewals.next_to_send(now), Some(1), "in flight when the stream ended, so due at once");
-    assert!(renewals.stream_ended(false).is_none(), "a broken connection is nobody's fault");
+    assert!(renewals.stream_ended(false).is_none(), "a broken connection counts against no lease");
     assert_eq!(renewals.next_to_send(now), Some(1));
     assert_eq!(renewals.stream_ended(true).map(|lease| lease.id()), Some(1));
     assert_eq!(renewals.len(), 1);
@@ -171,7 +171,7 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
 }
 
 #[test]
-fn an_answer_about_a_registration_that_took_longer_than_the_ttl_is_checked_again() {
+fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_again() {
     let start = BootTime::now();
     let mut renewals = Renewals::default();
     let lease = Lease::new(1, Ttl(10), start, Purpose::Registration);

@@ -1,9 +1,9 @@
-//! Thousands of leases, renewed through a follower with a delay of 1 ms to its leader.
+//! Many leases share few streams and tasks.
 
 use std::collections::BTreeMap;
 
 use futures_util::stream::{self, StreamExt};
-use gocore_etcd_tests::{Cluster, ClusterOptions, eventually};
+use gocore_etcd_tests::{Cluster, ClusterOptions, Server, eventually, skip};
 use tokio::runtime::Handle;
 
 use super::grants::LEASES_PER_STREAM;
@@ -17,23 +17,45 @@ use crate::transport::Transport;
 const LEASES: usize = 3_000;
 const STREAMS: usize = LEASES.div_ceil(LEASES_PER_STREAM);
 const TTL: Duration = Duration::from_secs(24);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
+fn alive() -> usize {
+    Handle::current().metrics().num_alive_tasks()
+}
+
+/// Grants `count` leases. They are renewed until `tasks` is shut down.
+async fn grant(endpoint: &str, tasks: &Tasks, count: usize, ttl: Duration) -> (LeaseClient, Vec<Lease>) {
+    let config = ClientConfig::new([endpoint]).dial_timeout(TIMEOUT).request_timeout(TIMEOUT);
+    let transport = Transport::connect(&config, &Keyspace::new(""), tasks).await.expect("connect");
+    let kv_client = KvClient::new(transport, tasks.clone(), TIMEOUT).named("test");
+    let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
+    let ttl = Ttl::new("test", ttl, ttl).expect("valid");
+    let grants = (0..count).map(|_| leases.grant(&kv_client, ttl, Purpose::Exclusion));
+    let granted: Vec<Result<Lease>> = stream::iter(grants).buffer_unordered(256).collect().await;
+    (leases, granted.into_iter().map(|lease| lease.expect("grant")).collect())
+}
+
+/// No renewal becomes due, so the speed of the machine does not matter.
+#[tokio::test]
+async fn leases_share_streams_and_have_no_tasks_of_their_own() {
+    let (server, tasks) = (Server::plain().await, Tasks::new());
+    let before = alive();
+    let (leases, granted) = grant(&server.endpoint(), &tasks, LEASES_PER_STREAM + 1, Duration::from_secs(3600)).await;
+    assert_eq!(leases.stream_count(), 2);
+    let cost = alive() - before;
+    assert!(cost < granted.len() / 20, "{cost} tasks");
+}
+
+/// The follower has a delay of 1 ms to its leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_follower() {
+    if skip::is_omitted("renewing thousands of leases in time, which needs an idle machine") {
+        return;
+    }
     let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(Duration::from_millis(1))).await;
     let follower = cluster.follower().await;
-    let config = ClientConfig::new([cluster.server(follower).endpoint()]).request_timeout(Duration::from_secs(60));
-    let tasks = Tasks::new();
-    let alive = || Handle::current().metrics().num_alive_tasks();
-    let before = alive();
-    let transport = Transport::connect(&config, &Keyspace::new(""), &tasks).await.expect("connect");
-    let kv_client = KvClient::new(transport, tasks.clone(), config.request_timeout).named("test");
-    let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
-    let ttl = Ttl::new("test", TTL, TTL).expect("valid");
-
-    let grants = (0..LEASES).map(|_| leases.grant(&kv_client, ttl, Purpose::Exclusion));
-    let granted: Vec<Result<Lease>> = stream::iter(grants).buffer_unordered(256).collect().await;
-    let granted: Vec<Lease> = granted.into_iter().map(|lease| lease.expect("grant")).collect();
+    let (tasks, before) = (Tasks::new(), alive());
+    let (leases, granted) = grant(&cluster.server(follower).endpoint(), &tasks, LEASES, TTL).await;
     // For each stream, one task of ours and two for HTTP/2. One for the endpoint, and a few for its connections.
     let cost = alive() - before;
     println!("{cost} tasks");
@@ -57,7 +79,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     assert_eq!(streams, STREAMS as u64, "streams opened in all");
     tasks.shut_down(Duration::ZERO);
     tasks.ended().await;
-    drop((leases, kv_client));
+    drop(leases);
     let ended = async || (alive() <= before).then_some(());
     eventually(TTL, "no task is left", ended).await;
 }

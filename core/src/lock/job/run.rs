@@ -29,7 +29,7 @@ pub struct Run {
     ending: tokio::sync::Mutex<Ending>,
 }
 
-/// How far recording the result has come.
+/// The progress of recording the result.
 #[derive(Default)]
 struct Ending {
     /// The result that the first call gave. Later calls send the same, so that they recognize it in etcd.
@@ -37,7 +37,7 @@ struct Ending {
     is_recorded: bool,
 }
 
-/// Gives up a run if recording its result fails or is cancelled, as by the timeout of a call in Python or C.
+/// Abandons a run if recording its result fails or is cancelled, as by the timeout of a call in Python or C.
 struct Unrecorded<'a>(Option<&'a Run>);
 
 impl Drop for Unrecorded<'_> {
@@ -86,10 +86,10 @@ impl Run {
     /// As [`Run::finish`], but records that the run has failed. The first 200 characters of `reason` are stored.
     ///
     /// # Errors
-    /// Those of [`Run::finish`].
+    /// Same as for [`Run::finish`].
     ///
     /// # Cancel safety
-    /// That of [`Run::finish`].
+    /// Same as for [`Run::finish`].
     pub async fn fail(&self, reason: &str) -> Result<()> {
         Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON).collect()))).await
     }
@@ -113,7 +113,7 @@ impl Run {
         owner.release(op).await
     }
 
-    /// The lock, for a handle of its own in C.
+    /// The lock, for a separate handle in C.
     #[cfg(feature = "bridge")]
     pub(crate) fn shared_lock(&self) -> Arc<Lock> {
         self.lock.clone()

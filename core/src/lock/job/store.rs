@@ -28,7 +28,7 @@ pub(super) struct Stored {
 pub(super) enum Written {
     /// Our record is stored, with this mod revision.
     At(i64),
-    /// Somebody else has changed the record. Ours was not written.
+    /// Another client has changed the record. Ours was not written.
     Changed(Stored),
 }
 
@@ -52,9 +52,9 @@ impl JobStore {
 
     /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
     ///
-    /// The transaction may be sent twice: once a copy was applied, the revision is another one. A copy that arrives
-    /// after the lock was released is refused by the guard. No other run writes the same value, so the answer to a
-    /// later copy shows whether an earlier one was applied.
+    /// The transaction may be sent twice: once a copy was applied, the revision differs. A copy that arrives after the
+    /// lock was released is refused by the guard. No other run writes the same value, so the response to a later copy
+    /// shows whether an earlier one was applied.
     ///
     /// # Errors
     /// `Lost` if the lock is no longer held. Otherwise those of a transaction.
@@ -101,7 +101,7 @@ impl JobStore {
         }
     }
 
-    /// The error for a record that blocks the job until somebody resets it.
+    /// The error for a record that blocks the job until it is reset.
     pub(super) fn unusable(&self, op: &'static str, why: &str) -> Error {
         let prefix = match self.client.prefix() {
             DEFAULT_PREFIX => String::new(),

@@ -44,7 +44,7 @@ fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
 }
 
 #[test]
-fn a_write_whose_answer_was_lost_is_recognised() {
+fn a_write_whose_response_was_lost_is_recognised() {
     let mut ownership = Ownership::new(false);
     ownership.granted(OURS);
     ownership.lost_response();
@@ -63,7 +63,7 @@ fn only_a_foreign_lease_is_a_conflict() {
 }
 
 #[test]
-fn a_deleted_key_is_written_again_only_where_nobody_has_it_meanwhile() {
+fn a_deleted_key_is_written_again_only_if_it_is_still_absent() {
     let mut ownership = registered();
     let delete = |revision| events(Change::delete(b"k".to_vec(), revision));
     assert_eq!(ownership.saw(delete(9)), Found::Ours(10), "the end of an earlier one");
@@ -99,7 +99,7 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
 }
 
 #[test]
-fn a_key_that_somebody_wrote_again_without_a_lease_is_taken_back() {
+fn a_key_that_was_overwritten_without_a_lease_is_restored() {
     let by_hand = |value, revision| events(Change::put(key(value, revision, 0)));
     for value in ["a", "b", ""] {
         let mut ownership = registered();
@@ -123,7 +123,7 @@ fn a_paused_registration_deletes_only_what_is_its_own() {
     ownership.withdrawn(None, 16);
     for lease in [THEIRS, 0] {
         ownership.saw(events(Change::put(key("b", 17, lease))));
-        assert!(!ownership.may_exist(), "it is somebody else's");
+        assert!(!ownership.may_exist(), "it belongs to another process");
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
         ownership.withdrawn(Some(&key("b", 17, lease)), 20);
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));

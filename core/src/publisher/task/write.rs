@@ -42,7 +42,7 @@ impl Task {
                 return Ok(Some(other.value.clone()));
             }
             self.ownership.withdrawn(found.as_ref(), result.revision);
-            // A write whose answer was lost may still arrive.
+            // A write whose response was lost may still arrive.
             self.watch.get_or_insert_with(|| self.watches.changes_after(key, result.revision));
         }
         self.end_earlier_leases();
@@ -104,7 +104,7 @@ impl Task {
         }
     }
 
-    /// The transaction that writes the value, unless somebody else has written the key since it was last seen.
+    /// The transaction that writes the value, unless another client has written the key since it was last seen.
     fn writing(&self, value: &[u8], lease: i64) -> Txn {
         let key = &*self.shared.key;
         let put = Txn::new().then(Op::put_under(key, value, lease));

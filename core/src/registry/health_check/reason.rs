@@ -1,5 +1,5 @@
-//! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or a
-//! connection string.
+//! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or
+//! a connection string.
 
 const MAX_CHARS: usize = 400;
 

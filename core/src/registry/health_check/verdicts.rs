@@ -3,7 +3,7 @@
 /// How many different reasons are reported until the check passes again. A reason may contain a time or a counter.
 const MAX_REASONS: usize = 5;
 
-/// Something new about the instance.
+/// A change of the instance's health.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Healthy,

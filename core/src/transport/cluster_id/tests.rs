@@ -1,4 +1,4 @@
-//! The cluster id is found without decoding the answer.
+//! The cluster id is found without decoding the response.
 
 use etcd_client::proto::{PbRangeResponse, PbResponseHeader};
 use proptest::prelude::*;
@@ -9,7 +9,7 @@ use crate::transport::http2::grpc::framed;
 
 proptest! {
     #[test]
-    fn the_id_is_that_of_the_header_however_the_answer_is_split(
+    fn the_id_is_that_of_the_header_however_the_response_is_split(
         header in prop::option::of((prop_oneof![Just(0), 1..300u64, any::<u64>()], any::<u64>())),
         part in 1..40usize,
     ) {

@@ -1,4 +1,4 @@
-//! A majority chooses the cluster, and a stray member never takes over.
+//! A majority chooses the cluster, and a single member of another cluster never takes over.
 
 use proptest::prelude::*;
 
@@ -41,7 +41,7 @@ fn a_stray_member_that_answers_first_is_outvoted() {
 }
 
 #[test]
-fn nobody_waits_for_an_address_that_cannot_change_the_result_or_has_just_failed() {
+fn the_vote_does_not_wait_for_an_address_that_cannot_change_the_result_or_has_just_failed() {
     let mut three = vote(3);
     (0..2).for_each(|address| three.answered(address, OURS, at(0)));
     assert_eq!(three.count(at(0)), Outcome::Chosen(OURS));
@@ -65,7 +65,7 @@ fn a_tie_lasts_until_another_address_answers() {
 }
 
 #[test]
-fn an_answer_without_an_id_does_not_vote() {
+fn a_response_without_an_id_does_not_vote() {
     let mut vote = vote(3);
     (0..2).for_each(|address| vote.answered(address, UNKNOWN_CLUSTER, at(0)));
     assert_eq!(vote.count(at(500)), Outcome::Chosen(UNKNOWN_CLUSTER));

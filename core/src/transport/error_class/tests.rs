@@ -17,7 +17,7 @@ fn caused(source: impl std::error::Error + Send + Sync + 'static) -> Status {
 }
 
 #[test]
-fn the_servers_words_decide_and_not_its_codes() {
+fn the_servers_message_decides_and_not_its_code() {
     use RetryAction::{Again, NewToken, None};
     use SendOutcome::{Refused, Unknown};
     let table = [
@@ -88,7 +88,7 @@ fn the_servers_words_decide_and_not_its_codes() {
         (Code::Unavailable, "a proxy answered with HTTP status 404 Not Found", K::Unavailable, Unknown, Again),
         (Code::Unavailable, "a proxy answered with HTTP status 403 Forbidden", K::Unavailable, Refused, Again),
         (Code::ResourceExhausted, "a proxy answered with HTTP status 413", K::ResourceExhausted, Refused, None),
-        // Envoy's answers for a request without a route, and for one that it denies.
+        // Envoy's responses for a request without a route, and for one that it denies.
         (Code::Unimplemented, "", K::Unavailable, Unknown, Again),
         (Code::PermissionDenied, "RBAC: access denied", K::Unavailable, Unknown, Again),
         (Code::DeadlineExceeded, "context deadline exceeded", K::Unavailable, Unknown, Again),
@@ -97,7 +97,7 @@ fn the_servers_words_decide_and_not_its_codes() {
         (Code::Unknown, "raft: stopped", K::Unavailable, Unknown, Again),
         (Code::Unknown, "not a primary lessor", K::Unavailable, Refused, Again),
         (Code::Cancelled, "context canceled", K::Unavailable, Unknown, Again),
-        (Code::Unknown, "something nobody has heard of", K::Internal, Unknown, None),
+        (Code::Unknown, "an unknown message", K::Internal, Unknown, None),
     ];
     for (code, text, kind, outcome, action) in table {
         assert_eq!(class(&Status::new(code, text)), ErrorClass { kind, outcome, action }, "{code:?} {text}");
@@ -117,10 +117,10 @@ fn what_was_never_sent_is_known_by_its_source() {
 }
 
 #[test]
-fn a_lost_connection_leaves_the_fate_open_whatever_its_code() {
+fn a_lost_connection_has_an_unknown_outcome_whatever_its_code() {
     let broken = caused(std::io::Error::from(std::io::ErrorKind::BrokenPipe));
     assert_eq!(class(&broken).outcome, SendOutcome::Unknown);
-    // The text of a source does not come from the server. It may contain a host name, which can be anything.
+    // The message of a source does not come from the server. It may contain a host name, which can be anything.
     let odd = caused(std::io::Error::other("etcdserver: permission denied"));
     assert_eq!(class(&odd).kind, K::Unavailable);
 }
@@ -133,7 +133,7 @@ fn a_stale_token_is_found_in_a_watchs_reason_too() {
 }
 
 #[test]
-fn an_answer_proves_an_etcd_that_serves_only_when_it_is_one() {
+fn only_a_message_from_etcd_proves_that_it_serves_requests() {
     assert!(is_etcd("etcdserver: permission denied"));
     assert!(is_etcd("etcdserver: user name is empty"));
     assert!(is_etcd("etcdserver: words of a later version"));
@@ -153,7 +153,7 @@ fn no_entry_is_hidden_by_an_earlier_one() {
 }
 
 #[test]
-fn errors_name_the_operation_and_the_key_and_repeat_the_servers_words_once() {
+fn errors_contain_the_operation_the_key_and_the_servers_message_once() {
     let error = into_error("kv.put", b"/go-core/a", &Status::permission_denied("etcdserver: permission denied"));
     assert_eq!(error.to_string(), "kv.put: permission denied key=/go-core/a: etcdserver: permission denied");
     assert!(!error.is_retryable());
@@ -161,7 +161,7 @@ fn errors_name_the_operation_and_the_key_and_repeat_the_servers_words_once() {
 
 proptest! {
     #[test]
-    fn no_code_and_no_text_makes_a_write_safe_that_the_server_did_not_refuse_by_name(
+    fn a_write_counts_as_refused_only_for_a_known_message(
         code in 0i32..17,
         text in "[ -~]{0,60}",
         known in prop::option::of(0..MESSAGES.len()),

@@ -38,7 +38,7 @@ async fn frame(body: &mut (impl HttpBody<Data = Bytes, Error = Status> + Unpin))
 }
 
 #[tokio::test]
-async fn a_stream_ends_when_its_endpoint_is_left() {
+async fn a_stream_ends_when_its_endpoint_is_abandoned() {
     let left = CancellationToken::new();
     let endpoint = endpoints(1).remove(0);
     let (message, ended) = (Body::new(Message(Some("event"))), left.clone().cancelled_owned());

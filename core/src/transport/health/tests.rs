@@ -27,7 +27,7 @@ fn a_new_endpoint_is_probed_at_once_and_not_preferred() {
 }
 
 #[test]
-fn a_probe_that_was_not_given_its_time_condemns_nobody_and_the_next_gets_more() {
+fn an_interrupted_probe_is_ignored_and_the_next_has_a_longer_timeout() {
     let mut health = healthy();
     health.report(HealthSignal::Failed, at(1));
     let (state, timeout) = (health.state(), health.timeout());
@@ -37,7 +37,7 @@ fn a_probe_that_was_not_given_its_time_condemns_nobody_and_the_next_gets_more() 
 }
 
 #[test]
-fn a_slow_request_alone_never_makes_an_endpoint_go_away() {
+fn a_slow_request_alone_never_marks_an_endpoint_down() {
     let mut health = healthy();
     for second in 1..100 {
         assert_eq!(health.report(HealthSignal::Failed, at(second * 1000)), Change::None);
@@ -48,12 +48,12 @@ fn a_slow_request_alone_never_makes_an_endpoint_go_away() {
 }
 
 #[test]
-fn a_refused_connection_is_left_at_once_and_its_streams_are_not_cut() {
+fn a_refused_connection_marks_the_endpoint_down_but_keeps_its_streams() {
     let mut health = healthy();
     assert_eq!(health.report(HealthSignal::Unreachable, at(0)), Change::MarkedDown);
     assert_eq!(health.state(), HealthState::Down);
     assert_eq!(health.due(), Some(at(0).plus(MIN_PAUSE)));
-    assert_eq!(health.report(HealthSignal::Unreachable, at(1)), Change::None, "it is left only once");
+    assert_eq!(health.report(HealthSignal::Unreachable, at(1)), Change::None, "it is marked down only once");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_silent_endpoint_loses_its_connections_each_time() {
 }
 
 #[test]
-fn streams_are_not_cut_at_once_when_there_is_nowhere_to_go() {
+fn streams_are_not_closed_at_once_without_another_healthy_endpoint() {
     let mut health = healthy();
     assert_eq!(health.apply_verdict(Verdict::Silent, at(0), 0.5, false), Change::MarkedDown);
     assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), 0.5, false), Change::DisconnectAgain);
@@ -77,7 +77,7 @@ fn streams_are_not_cut_at_once_when_there_is_nowhere_to_go() {
 }
 
 #[test]
-fn a_member_without_quorum_is_avoided_and_left_when_it_lasts() {
+fn a_member_without_quorum_is_avoided_and_later_marked_down() {
     let mut health = healthy();
     health.report(HealthSignal::Failed, at(0));
     assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(0), 0.5, true), Change::None);
@@ -90,7 +90,7 @@ fn a_member_without_quorum_is_avoided_and_left_when_it_lasts() {
 }
 
 #[test]
-fn an_unexpected_answer_from_an_absent_endpoint_brings_the_probe_forward() {
+fn a_response_from_an_endpoint_that_is_down_triggers_a_probe() {
     let mut health = healthy();
     health.apply_verdict(Verdict::Silent, at(0), 0.5, true);
     health.report(HealthSignal::Answered, at(5));
@@ -99,7 +99,7 @@ fn an_unexpected_answer_from_an_absent_endpoint_brings_the_probe_forward() {
 }
 
 #[test]
-fn doubts_cause_few_probes_and_no_avoidance() {
+fn dropped_requests_cause_few_probes_and_no_avoidance() {
     let mut health = healthy();
     let mut probes = 0;
     for milli in 0..1000 {
@@ -135,7 +135,7 @@ fn event() -> impl Strategy<Value = Event> {
 
 proptest! {
     #[test]
-    fn whatever_happens(events in prop::collection::vec((event(), 0u64..3000, 0.0..1.0f64, any::<bool>()), 1..60)) {
+    fn the_invariants_hold_for_any_sequence_of_events(events in prop::collection::vec((event(), 0u64..3000, 0.0..1.0f64, any::<bool>()), 1..60)) {
         let mut health = Health::new();
         let mut now = at(0);
         for (event, pause, spread, has_alternative) in events {

@@ -1,8 +1,8 @@
-//! How to find out whether a silent connection still works: by a ping or, where pings are not welcome, by a request.
+//! Checks whether a silent connection still works: by a ping or, where the server limits pings, by a request.
 //!
 //! gRPC servers end a connection after a few pings that come too early for them, unless they have sent something else
-//! meanwhile. etcd allows one every 5 s, but the gRPC proxy of etcd 3.4 only one every 5 minutes. An answer to a request
-//! is no ping, so the connection can still be checked as often.
+//! meanwhile. etcd allows one every 5 s, but the gRPC proxy of etcd 3.4 only one every 5 minutes. Requests do not count
+//! as pings, so they can check the connection just as often.
 
 use std::future::poll_fn;
 use std::sync::{Arc, Weak};
@@ -22,7 +22,7 @@ const MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
 pub(in crate::transport) struct Check {
     pings: PingPong,
     target: Arc<Target>,
-    /// Weak, because the connection is closed when nobody can send requests any more.
+    /// Weak, because the connection is closed when all handles are dropped.
     requests: Weak<SendRequest<Bytes>>,
 }
 

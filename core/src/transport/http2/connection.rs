@@ -1,7 +1,7 @@
 //! One HTTP/2 connection to an endpoint. It connects when it is first used, and again after it broke.
 //!
 //! Uses h2 directly, without hyper or tonic's `Channel`: a request goes from the caller's task directly to the
-//! connection's task, and so does the answer in the other direction. This layer does not retry.
+//! connection's task, and so does the response in the other direction. This layer does not retry.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
@@ -28,7 +28,7 @@ use super::unsent_message::UnsentMessage;
 use crate::sync::locked;
 use crate::wire;
 
-/// Clones share the connection. It is closed when the last clone is dropped and the last answer has been read.
+/// Clones share the connection. It is closed when the last clone is dropped and the last response has been read.
 #[derive(Clone)]
 pub(in crate::transport) struct Connection(Arc<Inner>);
 
@@ -68,7 +68,7 @@ impl Connection {
     ///
     /// # Errors
     /// [`ConnectError`] if no connection could be established. Otherwise the connection was lost, or the server ended
-    /// the stream without an answer.
+    /// the stream without a response.
     ///
     /// # Cancel safety
     /// Dropping the future, or the response body, ends the stream on both sides.
@@ -89,7 +89,7 @@ impl Connection {
         Ok(response.map(|stream| Incoming::new(stream, in_flight, rest)))
     }
 
-    /// Sends one request and returns its answer of at most `max_len` bytes.
+    /// Sends one request and returns its response of at most `max_len` bytes.
     ///
     /// # Errors
     /// The server's error, or that of the connection.
@@ -119,12 +119,12 @@ impl Connection {
         is_open: bool,
     ) -> Result<Option<AbortOnDropHandle<()>>, BoxError> {
         if !is_open && poll_fn(|cx| poll_capacity(&mut stream, cx)).await.is_err() {
-            // The answer contains the reason.
+            // The response contains the reason.
             return Ok(None);
         }
         let mut upload = match message.take().ok_or("the request was withdrawn")? {
             Outgoing::Message(message) => {
-                // Sent together with the headers. If the stream has ended already, its answer shows that.
+                // Sent together with the headers. If the stream has ended already, its response shows that.
                 stream.send_data(message, true).unwrap_or_default();
                 return Ok(None);
             }

@@ -22,14 +22,14 @@ const STREAM_WINDOW: u32 = 4 << 20;
 const CONNECTION_WINDOW: u32 = 16 << 20;
 /// How many streams may be opened before the server has announced its limit.
 const INITIAL_MAX_STREAMS: usize = 100;
-/// The headers of an answer are short; those of an error may hold a sentence.
+/// The headers of a response are short; those of an error may contain a message.
 const MAX_HEADER_LIST_SIZE: u32 = 16 << 10;
-/// h2 remembers this many cancelled requests, for this long. An answer to any other cancelled request counts as a
+/// h2 remembers this many cancelled requests, for this long. A response to any other cancelled request counts as a
 /// protocol error of the server.
 const MAX_RESET_STREAMS: usize = 10_000;
 const RESET_STREAM_DURATION: Duration = Duration::from_secs(10);
 /// This many such errors end the connection and everything in flight on it. h2's defaults (1,024 errors, 50 requests,
-/// 1 s) are too low for a client with short timeouts. Without a limit, a broken server could use up all memory.
+/// 1 s) are too low for a client with short timeouts. Without a limit, a broken server could exhaust the memory.
 const MAX_ERRORS: usize = 100_000;
 /// The result of dialling; None while dialling is in progress.
 pub(super) type Dialled = Option<Result<Http2, ConnectError>>;
@@ -103,7 +103,7 @@ async fn run(
             }
         }
         () = liveness.wait_until_unresponsive(check, interval, timeout) => {
-            tracing::debug!(address = %target.uri(), "connection given up: no answer to a ping");
+            tracing::debug!(address = %target.uri(), "connection closed: no answer to a ping");
         }
     }
 }

@@ -53,7 +53,7 @@ pub(in crate::transport) fn chain<'a>(
 /// stream id before this one. (h2 reports this error only for streams after that id.)
 ///
 /// A refused stream (REFUSED_STREAM) should mean the same but is not reliable. HAProxy also refuses a stream that it
-/// has already forwarded if the server behind it disappears without an answer.
+/// has already forwarded if the server behind it disappears without a response.
 pub(in crate::transport) fn is_unsent(error: &(dyn StdError + 'static)) -> bool {
     let came_late = |error: &h2::Error| error.is_remote() && error.is_go_away();
     chain(error).any(|error| error.is::<ConnectError>() || error.downcast_ref().is_some_and(came_late))
@@ -76,20 +76,20 @@ pub(in crate::transport) fn root_cause(error: &(dyn StdError + 'static)) -> Stri
 
 /// Whether the message is that of a failed TLS handshake, not of a failed network.
 ///
-/// Behind HTTP/2, only the text of rustls' errors is available.
+/// Behind HTTP/2, only the message of rustls' errors is available.
 pub(in crate::transport) fn is_handshake(cause: &str) -> bool {
     is_refused_handshake(cause) || cause.contains("handshake")
 }
 
 /// Whether one side rejected the other during the TLS handshake, so that only another configuration will help. A
-/// handshake that breaks off does not count, because a load balancer without a backend causes that too.
+/// handshake that is interrupted does not count, because a load balancer without a backend causes that too.
 pub(in crate::transport) fn is_refused_handshake(cause: &str) -> bool {
     const MESSAGES: [&str; 5] =
         ["certificate", "fatal alert", "corrupt message", "peer is incompatible", "HTTP/2 was not negotiated"];
     MESSAGES.iter().any(|word| cause.contains(word))
 }
 
-/// Whether the peer accepted the connection and then closed it without an answer.
+/// Whether the peer accepted the connection and then closed it without a response.
 pub(in crate::transport) fn is_closed(cause: &str) -> bool {
     cause.contains("broken pipe") || cause.contains("connection reset")
 }

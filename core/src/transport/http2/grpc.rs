@@ -1,4 +1,4 @@
-//! gRPC on an HTTP/2 stream: the head of a request, the frame of a message, the status of an answer.
+//! gRPC on an HTTP/2 stream: the head of a request, the frame of a message, the status of a response.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -40,10 +40,10 @@ pub(in crate::transport) fn framed(message: &impl Message) -> Option<Bytes> {
     Some(frame.into())
 }
 
-/// Reads the one message of an answer, of at most `max_len` bytes. Calls `on_data` for each part that arrives.
+/// Reads the one message of a response, of at most `max_len` bytes. Calls `on_data` for each part that arrives.
 ///
 /// # Errors
-/// The server's error. An answer that is not exactly one message is also reported as an error of the server.
+/// The server's error. A response that is not exactly one message is also reported as an error of the server.
 ///
 /// # Cancel safety
 /// Dropping the future ends the stream.
@@ -54,7 +54,7 @@ pub(in crate::transport) async fn unframed(
 ) -> Result<BytesMut, Status> {
     let (head, mut incoming) = response.into_parts();
     check_http_status(head.status)?;
-    // An answer with an error has no message.
+    // A response with an error has no message.
     if head.headers.get(STATUS).is_some_and(|status| status != OK) {
         return Err(error_status(&head.headers));
     }
@@ -75,7 +75,7 @@ pub(in crate::transport) async fn unframed(
         return Err(error_status(&end));
     }
     if length(&frame) != Some(frame.len()) {
-        return Err(Status::internal("an answer that is cut short"));
+        return Err(Status::internal("a truncated response"));
     }
     frame.advance(PREFIX);
     Ok(frame)
@@ -90,13 +90,13 @@ fn length(frame: &[u8]) -> Option<usize> {
 /// Returns an error for a frame that is compressed, too long, or followed by another.
 fn check_frame(frame: &[u8], max_len: usize) -> Result<(), Status> {
     if frame.first().is_some_and(|compressed| *compressed != 0) {
-        return Err(Status::internal("an answer that is no message, or compressed without being asked for"));
+        return Err(Status::internal("a response that is not a gRPC message, or is unexpectedly compressed"));
     }
     match length(frame) {
         Some(length) if length > max_len => Err(Status::out_of_range(format!(
             "decoded message length too large: {length} bytes, the limit is {max_len}"
         ))),
-        Some(length) if length < frame.len() => Err(Status::internal("more than one message in answer to one")),
+        Some(length) if length < frame.len() => Err(Status::internal("more than one message in a unary response")),
         _ => Ok(()),
     }
 }
@@ -119,6 +119,6 @@ pub(in crate::transport) fn reported_error(headers: &HeaderMap) -> Option<Status
 
 /// The error as the server reported it.
 fn error_status(headers: &HeaderMap) -> Status {
-    // Either the answer came from a server that is not etcd, or a proxy cut it short.
+    // Either the response came from a server that is not etcd, or a proxy truncated it.
     reported_error(headers).unwrap_or_else(|| Status::unknown("grpc-status header missing, HTTP status 200"))
 }

@@ -25,9 +25,9 @@ pub(in crate::transport) struct Liveness {
     is_unresponsive: AtomicBool,
 }
 
-/// There was no answer to a ping.
+/// There was no response to a ping.
 #[derive(Debug, thiserror::Error)]
-#[error("no answer to a ping: the connection was given up")]
+#[error("no answer to a ping: the connection was closed")]
 struct PingTimeout;
 
 impl Liveness {
@@ -63,7 +63,7 @@ impl Liveness {
     }
 
     /// Returns when the connection is dead: a request is in flight, nothing arrived for `interval`, and a ping got no
-    /// answer within `timeout`.
+    /// response within `timeout`.
     pub(in crate::transport) async fn wait_until_unresponsive(
         &self,
         check: Option<Check>,
@@ -101,10 +101,10 @@ impl Liveness {
             let (due, last_received) = (Instant::now() + timeout, self.last_received());
             match timeout_at(due, &mut response).await {
                 Ok(response) => return response.map(|()| true),
-                // The answer arrives after all data that was sent before it, and that data is still arriving, for
-                // example a large answer over a slow link.
+                // The response arrives after all data that was sent before it, and that data is still arriving, for
+                // example a large response over a slow link.
                 Err(_) if self.last_received() > last_received => {}
-                // This process was suspended. The answer may have arrived meanwhile.
+                // This process was suspended. The response may have arrived meanwhile.
                 Err(_) if due.elapsed() > MAX_TIMER_DELAY => {}
                 Err(_) => return Ok(false),
             }
@@ -121,12 +121,12 @@ impl InFlightRequest {
         self.0.in_flight.load(Ordering::Relaxed) <= number
     }
 
-    /// Records that a part of the answer arrived.
+    /// Records that a part of the response arrived.
     pub(in crate::transport) fn mark_received(&self) {
         self.0.mark_received();
     }
 
-    /// Why the request failed. h2 does not know that this side closed the connection after a ping without an answer.
+    /// Why the request failed. h2 does not know that this side closed the connection after a ping without a response.
     pub(in crate::transport) fn explain(&self, error: h2::Error) -> BoxError {
         if self.0.is_unresponsive.load(Ordering::Relaxed) { Box::new(PingTimeout) } else { Box::new(error) }
     }

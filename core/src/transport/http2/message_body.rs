@@ -98,7 +98,7 @@ pub(in crate::transport) fn drop_details(headers: &mut HeaderMap) {
 /// The response body. Dropping it ends the stream.
 pub(in crate::transport) struct Incoming {
     stream: RecvStream,
-    /// None once the answer is complete, even if the body is kept.
+    /// None once the response is complete, even if the body is kept.
     in_flight: Option<InFlightRequest>,
     /// The task that still sends the request.
     _upload: Option<AbortOnDropHandle<()>>,

@@ -5,7 +5,7 @@
 //! - `liveness`, `check`: detection of dead connections, by pings or by requests
 //! - `ping_ack_delay`: delays acknowledgements of pings, so that they share a write with the next request
 //! - `connection`: sends requests, and connects when necessary
-//! - `message_body`, `unsent_message`: the bodies sent and received; a message that can still be taken back
+//! - `message_body`, `unsent_message`: the bodies sent and received; a message that can still be withdrawn
 //! - `grpc`: heads, frames and status of gRPC
 //! - `failure`: errors on our side of the connection
 

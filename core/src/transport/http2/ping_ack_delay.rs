@@ -1,8 +1,8 @@
-//! A stream that delays the acknowledgement of a ping by one turn of the scheduler.
+//! A stream that delays the acknowledgement of a ping by one scheduler tick.
 //!
 //! Go's gRPC server sends a ping whenever it receives a message, to measure the bandwidth. For a get, that ping arrives
-//! with the answer. Acknowledging it at once costs a system call, and work for the server, before the caller gets its
-//! answer: 8 % of a get. After one turn, the acknowledgement is usually sent together with the next request.
+//! with the response. Acknowledging it at once costs a system call, and work for the server, before the caller gets its
+//! response: 8 % of a get. After one tick, the acknowledgement is usually sent together with the next request.
 
 use std::future::Future;
 use std::io::{self, IoSlice};
@@ -24,7 +24,7 @@ impl<S> DelayedPingAck<S> {
         Self { inner, has_waited: false }
     }
 
-    /// Returns Pending for one turn if `bytes` holds nothing but an acknowledgement. h2 keeps the bytes and appends
+    /// Returns Pending for one tick if `bytes` holds nothing but an acknowledgement. h2 keeps the bytes and appends
     /// whatever else it has to send by then.
     fn poll_turn(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<()> {
         let waits = bytes.len() == ACK.len() + 8 && bytes.starts_with(&ACK) && !self.has_waited;

@@ -18,7 +18,7 @@ use super::socket::Socket;
 use crate::client_config::{Address, ClientConfig, Tls, TlsMaterial};
 use crate::tasks::Handle;
 
-/// If a SYN or a handshake gets no answer in this time, dial again or try another endpoint.
+/// If a SYN or a handshake gets no response in this time, dial again or try another endpoint.
 const MAX_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 const USER_AGENT: HeaderValue = HeaderValue::from_static(concat!("gocore-etcd/", env!("CARGO_PKG_VERSION")));
@@ -165,7 +165,7 @@ impl Target {
         request.headers_mut().insert(header::USER_AGENT, USER_AGENT);
     }
 
-    /// Opens a stream. With TLS, also shakes hands.
+    /// Opens a stream. With TLS, also performs the handshake.
     pub(super) async fn open_stream(&self) -> Result<Stream, BoxError> {
         let location = self.location.subscribe().wait_for(|location| *location != Location::Pending).await?.clone();
         let opening = match location {

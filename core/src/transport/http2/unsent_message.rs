@@ -5,10 +5,10 @@ use std::sync::Mutex;
 use super::message_body::Outgoing;
 use crate::sync::locked;
 
-/// The message of a request until a connection sends it or the caller takes it back. Only one of them gets it.
+/// The message of a request until a connection sends it or the caller withdraws it. Only one of them gets it.
 ///
 /// A server cannot execute a gRPC request without its message, even if it received the headers. As long as the message
-/// can be taken back, the request can be sent to another endpoint, even if it is a write. Error codes are less exact:
+/// can be withdrawn, the request can be sent to another endpoint, even if it is a write. Error codes are less exact:
 /// `Unavailable` and `Cancelled` occur both before and after sending.
 #[derive(Default)]
 pub(in crate::transport) struct UnsentMessage(Mutex<Option<Outgoing>>);
@@ -27,7 +27,7 @@ impl UnsentMessage {
         locked(&self.0).take()
     }
 
-    /// Whether the message was neither sent nor taken back.
+    /// Whether the message was neither sent nor withdrawn.
     pub(in crate::transport) fn is_here(&self) -> bool {
         locked(&self.0).is_some()
     }

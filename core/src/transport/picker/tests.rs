@@ -29,7 +29,7 @@ fn picks(picker: &Picker, class: TrafficClass, avoid: &[EndpointId], times: usiz
 }
 
 #[tokio::test]
-async fn requests_go_round() {
+async fn requests_use_round_robin() {
     let picker = Picker::new(endpoints(3));
     let mut seen = picks(&picker, TrafficClass::Unary, &[], 9);
     assert_eq!(seen[..3], seen[3..6]);
@@ -38,14 +38,14 @@ async fn requests_go_round() {
 }
 
 #[tokio::test]
-async fn who_is_away_or_to_be_avoided_is_used_only_when_nobody_else_is_left() {
+async fn an_endpoint_that_is_down_or_avoided_is_the_last_resort() {
     let all = endpoints(2);
     let picker = Picker::new(all.clone());
     all[0].report(HealthSignal::Unreachable);
     assert_eq!(picks(&picker, TrafficClass::Unary, &[], 4), [1; 4]);
     assert_eq!(picks(&picker, TrafficClass::Unary, &[EndpointId(1)], 4), [0; 4]);
     all[1].report(HealthSignal::Unreachable);
-    assert_eq!(picks(&picker, TrafficClass::Unary, &[], 4).len(), 4, "there is always somebody to try");
+    assert_eq!(picks(&picker, TrafficClass::Unary, &[], 4).len(), 4, "there is always an endpoint to try");
     assert!(Picker::new(Vec::new()).pick(TrafficClass::Unary, &[]).is_none());
 }
 
@@ -67,7 +67,7 @@ async fn watches_and_keep_alives_share_an_endpoint_until_it_is_down() {
 
 proptest! {
     #[test]
-    fn the_best_is_of_the_lowest_rank_and_every_equal_gets_its_turn(
+    fn the_lowest_rank_wins_and_equal_ranks_rotate(
         ranks in prop::collection::vec(0u8..3, 1..8),
         start in any::<usize>(),
     ) {

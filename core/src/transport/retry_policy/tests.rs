@@ -33,14 +33,14 @@ fn a_write_that_was_never_sent_or_was_refused_is_sent_again() {
 }
 
 #[test]
-fn a_silent_write_waits_for_its_own_answer_unless_it_could_be_withdrawn() {
+fn a_silent_write_waits_for_its_own_response_unless_it_could_be_withdrawn() {
     assert_eq!(policy_with_one_attempt(CallKind::Write).silent(0, true), RetryDecision::Wait);
     assert_eq!(policy_with_one_attempt(CallKind::Write).silent(1, true), RetryDecision::Start);
     assert!(policy_with_one_attempt(CallKind::Write).maybe_applied(1));
 }
 
 #[test]
-fn a_silent_read_is_hedged_but_not_without_end() {
+fn a_silent_read_is_hedged_a_limited_number_of_times() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     for _ in 1..MAX_ATTEMPTS {
         assert_eq!(policy.silent(0, true), RetryDecision::Start);
@@ -71,7 +71,7 @@ fn pauses_grow_and_stay_short() {
     for _ in 0..50 {
         policy.started();
         let RetryDecision::Pause(pause) = policy.failed(class(SendOutcome::NeverSent, RetryAction::Again)) else {
-            unreachable!("nothing is in the air")
+            unreachable!("nothing is in flight")
         };
         assert!(pause >= before && pause <= super::MAX_PAUSE);
         before = pause;
@@ -117,7 +117,7 @@ proptest! {
                 RetryDecision::Stop => break,
                 RetryDecision::Wait => prop_assert_eq!(in_flight, 1),
                 RetryDecision::Start | RetryDecision::Pause(_) | RetryDecision::NewToken => {
-                    prop_assert!(!unknown, "sent again although nobody knows what became of it");
+                    prop_assert!(!unknown, "sent again although its outcome is unknown");
                     prop_assert_eq!(in_flight, 0);
                     policy.started();
                     in_flight = 1;

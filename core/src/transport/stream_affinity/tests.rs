@@ -21,13 +21,13 @@ async fn watches_follow_the_keep_alives_once_these_are_answered() {
     affinity.keep_alive_closed(Some(HERE));
     affinity.keep_alive_opened();
     affinity.opened(THERE, true);
-    assert!(!moves(&affinity).await, "nobody has answered there");
+    assert!(!moves(&affinity).await, "no renewal was answered there");
     affinity.renewal_answered(THERE);
     assert!(moves(&affinity).await);
     affinity.opened(HERE, false);
     assert_eq!(affinity.endpoint(), Some(THERE), "a watch that could not follow changes nothing");
     affinity.keep_alive_closed(Some(THERE));
-    assert!(!moves(&affinity).await, "no renewal vouches for anybody");
+    assert!(!moves(&affinity).await, "no renewal has confirmed an endpoint");
     affinity.opened(HERE, false);
     assert_eq!(affinity.endpoint(), Some(HERE));
 }
@@ -44,13 +44,13 @@ async fn of_several_keep_alives_the_one_that_is_answered_first_decides_until_it_
     assert_eq!(affinity.endpoint(), Some(HERE));
     assert!(!moves(&affinity).await);
     affinity.keep_alive_closed(Some(HERE));
-    assert!(!moves(&affinity).await, "nobody has answered elsewhere since");
+    assert!(!moves(&affinity).await, "no renewal was answered elsewhere since");
     affinity.renewal_answered(THERE);
     assert!(moves(&affinity).await);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_comes_back_within_the_pause_is_followed_nowhere() {
+async fn watches_stay_if_the_keep_alives_return_within_the_pause() {
     let affinity = StreamAffinity::default();
     affinity.keep_alive_opened();
     affinity.opened(THERE, true);

@@ -24,7 +24,7 @@ fn soon() -> Deadline {
 }
 
 #[tokio::test]
-async fn many_who_were_refused_authenticate_once() {
+async fn many_refused_requests_cause_one_authentication() {
     let ((tokens, tasks), asked) = (tokens(), Arc::new(AtomicU32::new(0)));
     let seen = tokens.current().version;
     let renewals = (0..50).map(|_| {
@@ -49,7 +49,7 @@ async fn many_who_were_refused_authenticate_once() {
 }
 
 #[tokio::test]
-async fn a_refused_user_is_not_asked_about_again_at_once_unless_the_password_is_new() {
+async fn refused_credentials_are_not_retried_at_once_unless_the_password_changes() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let refused = |_| async { Err(Error::new(ErrorKind::Unauthenticated, "test")) };
@@ -62,7 +62,7 @@ async fn a_refused_user_is_not_asked_about_again_at_once_unless_the_password_is_
 }
 
 #[test]
-fn each_refusal_holds_twice_as_long_as_the_one_before_up_to_half_a_minute() {
+fn the_backoff_doubles_after_each_refusal_up_to_30_seconds() {
     let error = || Error::new(ErrorKind::Unauthenticated, "test");
     let first = Refusal::after(None, error(), Zeroizing::default(), BootTime::ZERO);
     let refusals =
@@ -72,7 +72,7 @@ fn each_refusal_holds_twice_as_long_as_the_one_before_up_to_half_a_minute() {
 }
 
 #[tokio::test]
-async fn whoever_gives_up_leaves_the_renewal_going_on() {
+async fn the_renewal_continues_when_its_callers_time_out() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let (grant, granted) = watch::channel(false);
@@ -93,7 +93,7 @@ async fn whoever_gives_up_leaves_the_renewal_going_on() {
 }
 
 #[tokio::test]
-async fn a_renewal_that_panics_is_an_error_and_the_next_begins_anew() {
+async fn a_renewal_that_panics_is_an_error_and_the_next_one_works() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let panics = |_| async { panic!("on purpose") };
@@ -103,7 +103,7 @@ async fn a_renewal_that_panics_is_an_error_and_the_next_begins_anew() {
 }
 
 #[tokio::test]
-async fn closing_ends_a_renewal_and_only_what_gives_back_begins_another() {
+async fn closing_cancels_a_renewal_and_only_cleanup_starts_another() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let renewal = tokens.renew("test", seen, soon(), &tasks, |_| std::future::pending());

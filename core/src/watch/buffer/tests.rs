@@ -27,7 +27,7 @@ fn changes_come_out_a_revision_at_a_time() {
 }
 
 #[test]
-fn a_slow_consumer_gets_the_newest_state_of_each_key_and_is_told() {
+fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
     let mut queue = Queue::default();
     for revision in 1..=11 {
         queue.push(vec![change(revision as u8 % 2, revision)], 10, 1_000_000);
@@ -48,7 +48,7 @@ fn a_slow_consumer_gets_the_newest_state_of_each_key_and_is_told() {
 }
 
 #[test]
-fn more_keys_than_fit_ask_for_a_new_list_and_hold_no_memory() {
+fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
     let mut queue = Queue::default();
     for revision in 1..=100 {
         queue.push(vec![change(revision as u8, revision)], 10, 1_000_000);
@@ -58,7 +58,7 @@ fn more_keys_than_fit_ask_for_a_new_list_and_hold_no_memory() {
 }
 
 #[test]
-fn that_a_consumer_is_slow_is_said_once_until_it_has_caught_up() {
+fn a_slow_consumer_is_reported_once_until_it_has_caught_up() {
     let mut queue = Queue::default();
     let pushed = |queue: &mut Queue, revisions: std::ops::RangeInclusive<i64>| {
         revisions.filter(|revision| queue.push(vec![change(0, *revision)], 10, 1_000_000)).collect::<Vec<_>>()
@@ -70,7 +70,7 @@ fn that_a_consumer_is_slow_is_said_once_until_it_has_caught_up() {
 }
 
 #[test]
-fn only_a_change_of_the_connection_is_told() {
+fn only_a_change_of_the_connection_state_is_reported() {
     let buffer = Buffer::new(
         Some(false),
         Arc::new(Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default())),
@@ -82,7 +82,7 @@ fn only_a_change_of_the_connection_is_told() {
 }
 
 proptest! {
-    /// However slow the consumer is, it gets the newest state of every key, or is told to read a snapshot.
+    /// However slow the consumer is, it gets the newest state of every key, or a request to read a snapshot.
     #[test]
     fn the_newest_state_is_never_lost(keys in proptest::collection::vec((0u8..12, any::<bool>()), 1..200)) {
         let mut queue = Queue::default();

@@ -20,7 +20,7 @@ fn what_was_seen_is_not_delivered_again() {
 }
 
 #[test]
-fn an_answer_without_cluster_and_term_is_that_of_a_proxy_and_no_other_cluster() {
+fn a_response_without_cluster_id_and_term_does_not_count_as_another_cluster() {
     let mut cursor = Cursor::new(5);
     cursor.step(Message { term: 3, ..events(&[5]) });
     for message in [Message { created: true, revision: 9, ..Message::default() }, events(&[7])] {
@@ -73,7 +73,7 @@ fn a_progress_notification_moves_the_place_to_resume_from_but_a_creation_does_no
 }
 
 #[test]
-fn a_watch_from_now_on_tells_whether_something_was_missed_and_resumes_without_a_gap() {
+fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_a_gap() {
     let begun_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::now(100);
     assert_eq!(cursor.start(), None);
@@ -101,7 +101,7 @@ fn a_watch_resumes_at_the_last_revision_it_has_seen_which_etcd_refuses_if_the_ne
 }
 
 #[test]
-fn compaction_and_a_restored_cluster_ask_for_a_new_list() {
+fn compaction_and_a_restored_cluster_require_a_snapshot() {
     let compacted = Message { canceled: true, compact_revision: 50, ..Message::default() };
     assert_eq!(Cursor::new(5).step(compacted), Step::Invalidated(Cause::Compacted));
 
@@ -123,7 +123,7 @@ fn compaction_and_a_restored_cluster_ask_for_a_new_list() {
 }
 
 #[test]
-fn a_member_that_lags_at_the_first_creation_is_no_restored_cluster() {
+fn a_member_that_lags_at_the_first_creation_does_not_count_as_a_restore() {
     let mut cursor = Cursor::new(100);
     let lagging = Message { cluster: 1, revision: 98, created: true, ..Message::default() };
     assert_eq!(cursor.step(lagging), Step::Deliver(vec![]));

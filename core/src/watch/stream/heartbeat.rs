@@ -1,11 +1,12 @@
-//! When a silent watch stream is asked for a sign of life, with which message, and when it is given up. No I/O.
+//! Decides when a silent watch stream gets a liveness check, with which message, and when it is abandoned. No I/O.
 //!
-//! Pings do not show that etcd is alive, because a proxy for HTTP/2 answers them itself. So the question goes on the stream.
+//! Pings do not show that etcd is alive, because a proxy for HTTP/2 answers them itself. So the check is sent on the
+//! stream.
 //!
 //! etcd does not answer a progress request if the stream has no watch, if one of its watches is catching up, or if one
-//! starts after the store's revision (`progressIfSync`). The last is true of every new watch until somebody writes. In these
-//! cases the stream gets the creation of a watch on an empty range, which etcd always refuses. That is not the usual
-//! question, because etcd before 3.7 logs a warning for it once the stream's token has expired.
+//! starts after the store's revision (`progressIfSync`). The last is true of every new watch until the next write. In
+//! these cases the stream gets the creation of a watch on an empty range, which etcd always refuses. That is not the
+//! default check, because etcd before 3.7 logs a warning for it once the stream's token has expired.
 //!
 //! etcd's gRPC proxy gets neither: old versions crash on a progress request (etcd #14151).
 
@@ -13,7 +14,7 @@ use std::time::Duration;
 
 use crate::time::{BootTime, MAX_TIMER_DELAY};
 
-/// After so much silence the stream is asked, and it has so long to answer.
+/// The silence after which the stream is checked, and the timeout of the check.
 const INTERVAL: Duration = Duration::from_secs(3);
 const TIMEOUT: Duration = Duration::from_millis(2500);
 
@@ -21,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_millis(2500);
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How to ask.
+/// How to check the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CheckKind {
     Progress,
@@ -45,13 +46,13 @@ pub(super) struct Server {
 pub(super) enum Action {
     Wait,
     Ask(CheckKind),
-    /// This question, which was asked at this time, has no answer on the stream.
+    /// This check, which was sent at this time, has no response on the stream.
     Unanswered(CheckKind, BootTime),
 }
 
 #[derive(Debug)]
 pub(super) struct Heartbeat {
-    /// The last sign of life.
+    /// The time of the last activity.
     last_activity: BootTime,
     asked: Option<(CheckKind, BootTime)>,
     /// When to call [`Heartbeat::tick`].
@@ -72,12 +73,12 @@ impl Heartbeat {
         self.last_activity
     }
 
-    /// The last sign of life, if it is older than that of a healthy stream to etcd can be.
+    /// The time of the last activity, if the stream has been silent for longer than a healthy one can be.
     pub(super) fn silent_since(&self, now: BootTime) -> Option<BootTime> {
         (now > self.last_activity.plus(INTERVAL)).then_some(self.last_activity)
     }
 
-    /// Only [`Heartbeat::tick`] changes this, so that an answer need not set a timer.
+    /// Only [`Heartbeat::tick`] changes this, so that a response need not set a timer.
     pub(super) fn due(&self) -> BootTime {
         self.due
     }
@@ -90,8 +91,8 @@ impl Heartbeat {
         (self.last_activity, self.asked) = (at, None);
     }
 
-    /// Records an answer. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd answers
-    /// creations in order, and none was in flight when the empty one was sent.
+    /// Records a response. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd
+    /// answers creations in order, and none was in flight when the empty one was sent.
     pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: BootTime) -> bool {
         self.record_activity(now);
         self.revision = self.revision.max(revision);
@@ -104,7 +105,7 @@ impl Heartbeat {
         let was_suspended = now > self.due.plus(MAX_TIMER_DELAY);
         if let Some((check_kind, asked_at)) = self.asked {
             self.due = now.plus(TIMEOUT);
-            // If this process did not run, the question may have left late, or the answer may be waiting.
+            // If this process did not run, the check may have been sent late, or the response may be waiting.
             return if was_suspended { Action::Wait } else { Action::Unanswered(check_kind, asked_at) };
         }
         let (interval, timeout) = if server.is_etcd { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };

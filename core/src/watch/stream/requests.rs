@@ -1,4 +1,4 @@
-//! What is still to be sent on one watch stream, and which creations have no answer yet.
+//! What is still to be sent on one watch stream, and which creations have no response yet.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -15,7 +15,7 @@ pub(super) enum Request {
 pub(super) struct Requests {
     pub(super) creations: VecDeque<i64>,
     pub(super) cancellations: VecDeque<i64>,
-    /// The creations without an answer, in the order of their time limits, which all have the same length.
+    /// The creations without a response, in the order of their timeouts, which all have the same length.
     pub(super) unanswered: VecDeque<(Deadline, i64)>,
 }
 

@@ -1,9 +1,9 @@
-//! Which watch an answer belongs to, and when the next creation may be sent. No I/O.
+//! Which watch a response belongs to, and when the next creation may be sent. No I/O.
 //!
-//! etcd uses the ids that we request, so the order of its answers does not matter. Its gRPC proxy (3.4 to 3.7) ignores
-//! them: it numbers the watches of a stream from 0, answers a range that it already watches before an earlier one that
-//! it does not, and never answers some creations. So only one creation is in flight until an answer has shown that the
-//! server uses our ids.
+//! etcd uses the ids that we request, so the order of its responses does not matter. Its gRPC proxy (3.4 to 3.7)
+//! ignores them: it numbers the watches of a stream from 0, answers a range that it already watches before an earlier
+//! one that it does not, and never answers some creations. So only one creation is in flight until a response has shown
+//! that the server uses our ids.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -17,7 +17,7 @@ pub(in crate::watch) const FIRST_ID: i64 = 1 << 32;
 pub(super) struct WatchIds {
     /// The watches whose creation was sent and not yet answered, oldest first.
     creating: VecDeque<i64>,
-    /// Whether an answer has shown that the server uses the ids that we request.
+    /// Whether a response has shown that the server uses the ids that we request.
     uses_ours: bool,
     /// Whether the server has created a watch with an id of its own.
     ignores_ours: bool,
@@ -26,7 +26,7 @@ pub(super) struct WatchIds {
     refusals: VecDeque<String>,
     /// How many watches have got a number from a server that ignores our ids.
     numbered: i64,
-    /// How many creations were given up whose answer may still arrive.
+    /// How many creations were abandoned whose response may still arrive.
     abandoned: usize,
     /// Maps the server's ids to ours.
     created: HashMap<i64, i64>,
@@ -44,8 +44,8 @@ impl WatchIds {
         self.numbered += 1;
     }
 
-    /// The watch that an answer belongs to. If no watch has the returned id, the creation was given up or cancelled
-    /// before, so the server's watch must be cancelled. After each answer, call [`refused`](Self::refused), too.
+    /// The watch that a response belongs to. If no watch has the returned id, the creation was abandoned or cancelled
+    /// before, so the server's watch must be cancelled. After each response, call [`refused`](Self::refused), too.
     pub(super) fn of_response(&mut self, response: &WatchResponse) -> Option<i64> {
         match (response.created, response.canceled) {
             (true, false) => self.creation_answered(response.watch_id),
@@ -66,13 +66,13 @@ impl WatchIds {
             self.uses_ours = true;
             Some(server)
         } else if !self.uses_ours && (self.abandoned == 0 || server == self.numbered - 1) {
-            // The watch in flight has the last number. Any other number is a late answer.
+            // The watch in flight has the last number. Any other number is a late response.
             self.creating.pop_front()
         } else {
             None
         };
         if ours.is_none() {
-            // An answer that nobody requested is ignored.
+            // An unsolicited response is ignored.
             self.abandoned = self.abandoned.checked_sub(1)?;
         }
         self.ignores_ours |= server < FIRST_ID;
@@ -100,7 +100,7 @@ impl WatchIds {
         self.creating.pop_front().map(|id| (id, reason))
     }
 
-    /// Stops waiting for the answer to the creation of `ours`, if it was sent.
+    /// Stops waiting for the response to the creation of `ours`, if it was sent.
     pub(super) fn give_up(&mut self, ours: i64) {
         if self.withdraw(ours) {
             self.abandoned += 1;

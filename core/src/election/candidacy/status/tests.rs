@@ -14,7 +14,7 @@ fn failure(kind: ErrorKind) -> Error {
 }
 
 #[test]
-fn the_present_state_is_told_first_and_then_changes_alone() {
+fn the_current_state_is_reported_first_and_then_only_changes() {
     let mut consumer = Seen::default();
     let mut status = Status::new();
     assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
@@ -29,7 +29,7 @@ fn the_present_state_is_told_first_and_then_changes_alone() {
 }
 
 #[test]
-fn between_two_leaderships_there_is_always_one_without_however_slow_the_consumer() {
+fn a_slow_consumer_sees_a_state_without_leadership_between_two_leaderships() {
     let mut consumer = Seen::default();
     assert_eq!(state(&mut consumer, &leading(5)), Some(CandidacyState::Leading { token: 5 }));
     assert_eq!(state(&mut consumer, &leading(9)), Some(CandidacyState::Lost));
@@ -38,7 +38,7 @@ fn between_two_leaderships_there_is_always_one_without_however_slow_the_consumer
 }
 
 #[test]
-fn a_place_that_is_lost_is_told_and_one_that_never_was_is_not() {
+fn a_loss_is_reported_only_after_entering_the_queue() {
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Unavailable));
     assert_eq!(status.state(), CandidacyState::Waiting { place: None });
@@ -48,11 +48,11 @@ fn a_place_that_is_lost_is_told_and_one_that_never_was_is_not() {
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Lost));
     assert_eq!(status.state(), CandidacyState::Lost, "before it was counted");
-    assert!(state(&mut Seen::default(), &status).is_some(), "and that is no failure to tell");
+    assert!(state(&mut Seen::default(), &status).is_some(), "and that is not reported as a failure");
 }
 
 #[test]
-fn a_failure_that_does_not_pass_is_told_once_until_it_is_another() {
+fn a_permanent_failure_is_reported_once_until_it_changes() {
     let mut consumer = Seen::default();
     let mut status = Status::new();
     status.failed(failure(ErrorKind::PermissionDenied));

@@ -38,7 +38,7 @@ fn candidates(kvs: Vec<KeyValue>) -> CandidateQueue {
 }
 
 #[test]
-fn the_present_state_comes_first_also_when_nobody_leads() {
+fn the_current_state_comes_first_even_without_a_leader() {
     let mut candidates = CandidateQueue::new(QUEUE.to_owned());
     assert_eq!(candidates.update(Update::Connected(true)), None);
     assert_eq!(candidates.update(snapshot(9, vec![])), Some(None));
@@ -47,7 +47,7 @@ fn the_present_state_comes_first_also_when_nobody_leads() {
 }
 
 #[test]
-fn who_was_created_first_leads_and_who_waits_is_no_news() {
+fn the_oldest_candidate_leads_and_changes_of_waiters_are_not_reported() {
     let mut candidates = candidates(vec![]);
     assert_eq!(candidates.update(events(vec![put("b", 101, 101)])), Some(Some(kv("b", 101, 101))));
     assert_eq!(candidates.update(events(vec![put("a", 102, 102)])), None);
@@ -59,7 +59,7 @@ fn who_was_created_first_leads_and_who_waits_is_no_news() {
 }
 
 #[test]
-fn a_leader_that_comes_back_under_its_name_is_behind_the_others() {
+fn a_leader_whose_key_is_recreated_moves_to_the_end_of_the_queue() {
     let mut candidates = candidates(vec![kv("a", 1, 1), kv("b", 2, 2)]);
     // Coalescing has hidden that the key was deleted in between.
     assert_eq!(candidates.update(events(vec![put("a", 110, 110)])), Some(Some(kv("b", 2, 2))));
@@ -67,7 +67,7 @@ fn a_leader_that_comes_back_under_its_name_is_behind_the_others() {
 }
 
 #[test]
-fn keys_of_longer_names_are_no_candidates_whatever_happens_to_them() {
+fn keys_of_longer_names_are_never_candidates() {
     let mut candidates = candidates(vec![kv("1/x", 1, 1), kv("", 2, 2), kv("/", 3, 3)]);
     assert_eq!(candidates.returned, Some(None));
     assert_eq!(
@@ -80,7 +80,7 @@ fn keys_of_longer_names_are_no_candidates_whatever_happens_to_them() {
 }
 
 #[test]
-fn a_resync_that_shows_the_same_is_no_news_and_one_of_a_restored_cluster_begins_anew() {
+fn an_unchanged_resync_is_not_reported_and_one_of_a_restored_cluster_is() {
     let mut candidates = candidates(vec![kv("a", 50, 60), kv("b", 70, 70)]);
     assert_eq!(candidates.update(snapshot(200, vec![kv("a", 50, 60)])), None, "the leader is the same");
     assert_eq!(candidates.update(events(vec![delete("a", 201)])), Some(None), "and the candidates are new");
@@ -88,11 +88,11 @@ fn a_resync_that_shows_the_same_is_no_news_and_one_of_a_restored_cluster_begins_
 }
 
 #[test]
-fn nobody_is_shown_between_coalesced_changes() {
+fn no_leader_is_reported_between_coalesced_changes() {
     let mut candidates = candidates(vec![kv("a", 1, 1)]);
     let coalesced = |changes, settled| Update::Events { revision: 110, changes, coalesced: true, settled };
     // c led from revision 105 and resigned at 107; coalescing has hidden its put. d did not lead before 107.
-    assert_eq!(candidates.update(coalesced(vec![delete("a", 105)], false)), None, "there never was nobody");
+    assert_eq!(candidates.update(coalesced(vec![delete("a", 105)], false)), None, "there was always a leader");
     assert_eq!(candidates.update(coalesced(vec![put("d", 106, 106)], false)), None);
     assert_eq!(candidates.update(coalesced(vec![delete("c", 107)], true)), Some(Some(kv("d", 106, 106))));
 }

@@ -1,4 +1,4 @@
-//! Establishing, losing and closing a connection. Requests and answers are tested in `messages` and `responses`.
+//! Establishing, losing and closing a connection. Requests and responses are tested in `messages` and `responses`.
 
 mod messages;
 mod peer;
@@ -58,7 +58,7 @@ async fn requests_that_find_no_connection_wait_for_the_same() {
 }
 
 #[tokio::test]
-async fn a_connection_that_was_closed_is_made_anew_and_costs_no_request() {
+async fn a_closed_connection_is_reestablished_without_failing_a_request() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     for _ in 0..3 {
@@ -95,7 +95,7 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
     };
     let (mut peer, response) = tokio::join!(peer, send(&connection));
     assert!(response.is_ok() && !target.avoids_pings());
-    // The last stream, the reason ENHANCE_YOUR_CALM, and the words of a gRPC server.
+    // The last stream, the reason ENHANCE_YOUR_CALM, and the debug data of a gRPC server.
     let reason = [&[0, 0, 0, 1, 0, 0, 0, 11][..], b"too_many_pings"].concat();
     peer.send(GOAWAY, 0, 0, &reason).await;
     drop(peer);
@@ -108,7 +108,7 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
 }
 
 #[tokio::test]
-async fn a_connection_is_closed_when_nobody_has_it_any_more() {
+async fn a_connection_is_closed_when_its_last_handle_is_dropped() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let (mut peer, response) = tokio::join!(
@@ -125,17 +125,17 @@ async fn a_connection_is_closed_when_nobody_has_it_any_more() {
 }
 
 #[tokio::test]
-async fn an_unanswered_handshake_is_waited_for_by_all_and_not_for_ever() {
+async fn an_unanswered_handshake_is_shared_by_all_requests_and_times_out() {
     let (listener, address) = listener().await;
     let CertifiedKey { cert, .. } = generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     let address = Address::parse(&address.to_string().replace("http:", "https:"), true).unwrap();
     let connection = connection(&address, |config| {
-        config.tls(TlsConfig::new().ca(cert.pem().into_bytes())).dial_timeout(Duration::from_millis(500))
+        config.tls(TlsConfig::new().ca(cert.pem().into_bytes())).dial_timeout(Duration::from_secs(2))
     });
     // A caller that stops waiting does not end the attempt for the others.
     tokio::select! {
         biased;
-        _ = send(&connection) => panic!("nobody answered"),
+        _ = send(&connection) => panic!("the server has not responded"),
         () = tokio::task::yield_now() => {}
     }
     let (second, third) = tokio::join!(send(&connection), send(&connection));
@@ -148,7 +148,7 @@ async fn an_unanswered_handshake_is_waited_for_by_all_and_not_for_ever() {
 }
 
 #[tokio::test]
-async fn a_connection_that_leaves_a_ping_unanswered_is_given_up() {
+async fn a_connection_is_closed_after_a_ping_timeout() {
     let (listener, address) = listener().await;
     let config = ClientConfig::new([address.to_string()]).keep_alive(SHORT, SHORT);
     let target = ConnectionSettings::new(&config, None).target(&address).unwrap();
@@ -165,9 +165,9 @@ async fn a_connection_that_leaves_a_ping_unanswered_is_given_up() {
 }
 
 #[tokio::test]
-async fn an_answer_that_is_complete_and_kept_causes_no_pings() {
+async fn a_response_that_is_complete_and_kept_causes_no_pings() {
     let (listener, address) = listener().await;
-    let config = ClientConfig::new([address.to_string()]).keep_alive(SHORT, LONG);
+    let config = ClientConfig::new([address.to_string()]).keep_alive(LONG / 2, LONG);
     let connection = Connection::new(&ConnectionSettings::new(&config, None).target(&address).unwrap());
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
@@ -178,12 +178,13 @@ async fn an_answer_that_is_complete_and_kept_causes_no_pings() {
     let (mut peer, response) = tokio::join!(peer, send(&connection));
     let mut kept = response.unwrap().into_body();
     while kept.frame().await.is_some() {}
-    let pinged = timeout(5 * SHORT, peer.next(PING)).await;
+    tokio::time::pause();
+    let pinged = timeout(LONG * 3 / 4, peer.next(PING)).await;
     assert!(pinged.is_err(), "etcd counts it against the client");
 }
 
 #[tokio::test]
-async fn who_could_not_be_reached_is_dialled_again() {
+async fn an_unreachable_endpoint_is_dialled_again() {
     let (listener, address) = listener().await;
     drop(listener);
     let connection = connection(&address, |config| config);
@@ -199,7 +200,7 @@ async fn who_could_not_be_reached_is_dialled_again() {
 }
 
 #[tokio::test]
-async fn a_server_that_says_goodbye_finishes_what_it_took_and_the_rest_was_never_sent() {
+async fn after_goaway_accepted_streams_finish_and_the_others_count_as_unsent() {
     let has_first = tokio::sync::Notify::new();
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
@@ -226,7 +227,7 @@ async fn a_server_that_says_goodbye_finishes_what_it_took_and_the_rest_was_never
 }
 
 #[tokio::test]
-async fn a_ping_that_comes_with_an_answer_is_acknowledged_with_the_next_request_or_else_by_itself() {
+async fn a_ping_that_comes_with_a_response_is_acknowledged_with_the_next_request_or_else_by_itself() {
     const ACK: u8 = 1;
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);

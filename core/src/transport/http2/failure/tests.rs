@@ -5,7 +5,7 @@ use tower::BoxError;
 use super::{ConnectError, is_closed, is_connect, is_handshake, is_refused_handshake, root_cause};
 
 #[test]
-fn a_refused_handshake_is_told_from_one_that_was_cut_short() {
+fn a_refused_handshake_is_distinguished_from_an_interrupted_one() {
     let refused = [
         "invalid peer certificate: UnknownIssuer",
         "invalid peer certificate: certificate not valid for name \"a\"",
@@ -27,7 +27,7 @@ fn a_refused_handshake_is_told_from_one_that_was_cut_short() {
 }
 
 #[test]
-fn the_innermost_words_are_told() {
+fn the_innermost_message_is_reported() {
     let refused = std::io::Error::from(std::io::ErrorKind::ConnectionRefused);
     let error = ConnectError::from(BoxError::from(refused));
     assert!(is_connect(&error));

@@ -34,14 +34,14 @@ async fn write_error(reads: Vec<Poll<io::Result<&'static [u8]>>>) -> String {
 }
 
 #[tokio::test]
-async fn a_failed_write_tells_the_alert_that_came_before_the_connection_was_closed() {
+async fn a_failed_write_reports_the_alert_that_came_before_the_connection_was_closed() {
     let alert = || Poll::Ready(Err(io::Error::new(ErrorKind::InvalidData, "received fatal alert: UnknownCA")));
     assert_eq!(write_error(vec![alert()]).await, "received fatal alert: UnknownCA");
     assert_eq!(write_error(vec![Poll::Ready(Ok(b"settings")), alert()]).await, "received fatal alert: UnknownCA");
 }
 
 #[tokio::test]
-async fn without_an_alert_a_failed_write_stays_what_it_is() {
+async fn without_an_alert_a_failed_write_keeps_its_error() {
     let closed = io::Error::from(ErrorKind::BrokenPipe).to_string();
     assert_eq!(write_error(vec![Poll::Pending]).await, closed);
     assert_eq!(write_error(vec![Poll::Ready(Ok(b""))]).await, closed);

@@ -94,7 +94,7 @@ async fn without_a_request_there_is_no_ping() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_that_hears_something_makes_no_ping() {
+async fn a_request_that_receives_data_causes_no_ping() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
     let hearing = async {
@@ -111,7 +111,7 @@ async fn a_request_that_hears_something_makes_no_ping() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_answer() {
+async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_response() {
     let mut connection = TestConnection::new().await;
     let _beat = Arc::clone(&connection.liveness).begin_request();
     let mut ping = connection.ping().await;
@@ -121,12 +121,12 @@ async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_answer() {
         let answered = Instant::now();
         connection.response(ping).await;
         ping = connection.ping().await;
-        assert!(answered.elapsed() >= INTERVAL, "the third that comes early costs the connection");
+        assert!(answered.elapsed() >= INTERVAL, "etcd closes the connection at the third early ping");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unanswered_ping_stops_it_and_its_requests_say_so() {
+async fn a_ping_timeout_closes_the_connection_and_its_requests_report_that() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
     let began = Instant::now();
@@ -137,7 +137,7 @@ async fn an_unanswered_ping_stops_it_and_its_requests_say_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_comes_and_comes_holds_up_the_pings_and_stops_nothing() {
+async fn a_response_that_keeps_arriving_extends_the_ping_timeout() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
     connection.ping().await;
@@ -153,7 +153,7 @@ async fn an_answer_that_comes_and_comes_holds_up_the_pings_and_stops_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_that_are_given_up_one_by_one_do_not_keep_a_dead_connection() {
+async fn a_series_of_cancelled_requests_still_detects_a_dead_connection() {
     let connection = TestConnection::new().await;
     let asking = async {
         loop {
@@ -168,20 +168,20 @@ async fn requests_that_are_given_up_one_by_one_do_not_keep_a_dead_connection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_process_that_was_stopped_waits_for_the_answer_once_more() {
+async fn a_process_that_was_stopped_waits_for_the_response_once_more() {
     let mut connection = TestConnection::new().await;
     let _beat = Arc::clone(&connection.liveness).begin_request();
     let ping = connection.ping().await;
     advance(TIMEOUT + 2 * MAX_TIMER_DELAY).await;
     tokio::task::yield_now().await;
-    assert!(!connection.stopped.is_finished(), "the answer may lie in the socket");
+    assert!(!connection.stopped.is_finished(), "the response may be in the socket's buffer");
     connection.response(ping).await;
     connection.ping().await;
     connection.stopped.await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_pings_are_not_welcome_requests_find_a_dead_connection_as_fast() {
+async fn without_pings_requests_detect_a_dead_connection_as_fast() {
     let mut connection = TestConnection::new().await;
     connection.target.grpc_proxy().cancel();
     let _watch = Arc::clone(&connection.liveness).begin_request();

@@ -8,7 +8,7 @@ use http::Request;
 use super::*;
 
 #[tokio::test]
-async fn a_single_message_is_handed_over_before_the_connection_has_its_turn() {
+async fn a_single_message_is_passed_to_h2_before_the_connection_is_polled() {
     let (ours, _theirs) = tokio::io::duplex(1 << 16);
     let (mut requests, _connection) = client::handshake(ours).await.unwrap();
     let head = Request::post("http://etcd/etcdserverpb.KV/Put").body(()).unwrap();

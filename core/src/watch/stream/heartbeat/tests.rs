@@ -18,7 +18,7 @@ fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, BootTime) {
 }
 
 #[test]
-fn a_stream_is_asked_after_three_seconds_of_silence_and_given_up_within_six() {
+fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six() {
     let mut heartbeat = Heartbeat::new(at(0));
     heartbeat.answered(5, false, at(1000));
     assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(CheckKind::Progress), at(4000)));
@@ -47,7 +47,7 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
 }
 
 #[test]
-fn a_process_that_was_suspended_gives_the_answer_its_time() {
+fn a_suspension_of_the_process_extends_the_timeout() {
     let mut heartbeat = Heartbeat::new(at(0));
     next(&mut heartbeat, ETCD);
     assert_eq!(heartbeat.tick(ETCD, at(60_000)), Action::Wait);

@@ -20,7 +20,7 @@ enum Outcome {
     Created,
     /// Refused, without naming the watch.
     Refused,
-    /// Created, but never answered, or only after it was given up.
+    /// Created, but never answered, or only after it was abandoned.
     Silent {
         answered_late: bool,
     },
@@ -53,9 +53,9 @@ fn event(watch_id: i64) -> WatchResponse {
 }
 
 proptest! {
-    /// Whatever the order of the answers, each watch gets the events of its own, and none waits for ever.
+    /// Whatever the order of the responses, each watch gets the events of its own, and none waits forever.
     #[test]
-    fn answers_in_any_order_reach_their_own_watches(
+    fn responses_in_any_order_reach_their_own_watches(
         server in prop_oneof![Just(Server::Etcd), Just(Server::Proxy)],
         outcomes in vec(outcome(), 1..30),
         picks in vec(any::<prop::sample::Index>(), 400),
@@ -87,7 +87,7 @@ proptest! {
                     waiting.retain(|id| *id != owner);
                 }
             } else {
-                // The time limit of the oldest one has passed. Its answer may come after that.
+                // The timeout of the oldest one has passed. Its response may come after that.
                 let given_up = waiting.pop_front().expect("a creation without an answer");
                 ids.give_up(given_up);
                 ended.insert(given_up);
@@ -122,7 +122,7 @@ fn only_a_server_that_uses_our_ids_gets_several_creations_at_once() {
 }
 
 #[test]
-fn an_answer_that_nobody_requested_is_ignored() {
+fn an_unsolicited_response_is_ignored() {
     let mut ids = WatchIds::default();
     assert_eq!(ids.of_response(&created(7)), None);
     assert_eq!(ids.of_response(&refusal()), None);
@@ -131,7 +131,7 @@ fn an_answer_that_nobody_requested_is_ignored() {
 }
 
 #[test]
-fn the_late_answer_to_a_creation_that_was_given_up_is_not_taken_for_the_next_one() {
+fn the_late_response_to_an_abandoned_creation_is_not_mistaken_for_the_next_one() {
     let mut ids = WatchIds::default();
     ids.sent(FIRST_ID);
     ids.give_up(FIRST_ID);

@@ -1,4 +1,4 @@
-//! Requests and answers: what was sent and what was not, what is buffered, and how either side ends a stream.
+//! Requests and responses: what was sent and what was not, what is buffered, and how either side ends a stream.
 
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
@@ -10,7 +10,7 @@ use crate::transport::http2::message_body::Outgoing;
 use crate::transport::http2::unsent_message::UnsentMessage;
 
 #[tokio::test]
-async fn a_message_can_be_taken_back_while_nobody_was_reached() {
+async fn a_message_can_be_withdrawn_while_there_is_no_connection() {
     let (listener, address) = listener().await;
     drop(listener);
     let connection = connection(&address, |config| config);
@@ -21,7 +21,7 @@ async fn a_message_can_be_taken_back_while_nobody_was_reached() {
 }
 
 #[tokio::test]
-async fn a_message_that_was_taken_back_is_not_sent() {
+async fn a_withdrawn_message_is_not_sent() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let withdrawn = message("put");
@@ -51,7 +51,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
     let message = messages(receiver);
     let mut request = Box::pin(connection.send(head(), &message));
     let mut peer = tokio::select! {
-        _ = &mut request => panic!("nobody answered"),
+        _ = &mut request => panic!("the server has not responded"),
         peer = async {
             let mut peer = Peer::accept(&listener).await;
             peer.next(HEADERS).await;
@@ -65,7 +65,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
 }
 
 #[tokio::test]
-async fn of_what_the_server_does_not_take_no_more_than_two_messages_are_kept() {
+async fn at_most_two_messages_are_buffered_under_backpressure() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
@@ -73,7 +73,7 @@ async fn of_what_the_server_does_not_take_no_more_than_two_messages_are_kept() {
     let mut request = Box::pin(connection.send(head(), &message));
     let large = Bytes::from(vec![7; 65_535]);
     let mut peer = tokio::select! {
-        _ = &mut request => panic!("nobody answered"),
+        _ = &mut request => panic!("the server has not responded"),
         peer = async {
             let mut peer = Peer::accept(&listener).await;
             // The first message fills the window, the second is buffered, and a third waits in the channel.
@@ -102,7 +102,7 @@ async fn of_what_the_server_does_not_take_no_more_than_two_messages_are_kept() {
 }
 
 #[tokio::test]
-async fn a_stream_that_is_reset_may_have_been_carried_out_whatever_the_peer_says() {
+async fn a_reset_stream_may_have_been_executed_whatever_the_error_code() {
     const REFUSED: u8 = 7;
     const INTERNAL: u8 = 2;
     let (listener, address) = listener().await;
@@ -124,7 +124,7 @@ async fn a_stream_that_is_reset_may_have_been_carried_out_whatever_the_peer_says
 }
 
 #[tokio::test]
-async fn what_the_server_does_not_take_yet_can_be_taken_back_however_many_begin_at_once() {
+async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
     const MAX_STREAMS: [u8; 6] = [0, 3, 0, 0, 0, 2];
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
@@ -141,7 +141,7 @@ async fn what_the_server_does_not_take_yet_can_be_taken_back_however_many_begin_
     let messages: [_; 5] = std::array::from_fn(|_| message("put"));
     let mut requests = futures_util::future::join_all(messages.iter().map(|message| connection.send(head(), message)));
     tokio::select! {
-        _ = &mut requests => panic!("nobody answered"),
+        _ = &mut requests => panic!("the server has not responded"),
         () = async { while peer.next(DATA).await.stream < 5 {} } => {}
     }
     assert_eq!(messages.each_ref().map(|message| message.take().is_some()), [false, false, true, true, true]);
@@ -150,14 +150,14 @@ async fn what_the_server_does_not_take_yet_can_be_taken_back_however_many_begin_
     }
     let peer = async { while peer.frame().await.is_some() {} };
     let responses = tokio::select! {
-        () = peer => panic!("it goes on"),
+        () = peer => panic!("it continues"),
         responses = timeout(LONG, requests) => responses.unwrap(),
     };
     assert_eq!(responses.iter().filter(|response| response.is_ok()).count(), 2);
 }
 
 #[tokio::test]
-async fn late_answers_to_what_was_given_up_harm_no_other_request() {
+async fn late_responses_to_cancelled_requests_affect_no_other_request() {
     // More than h2 tolerates by default before it treats them as an attack.
     const MANY: usize = 1_500;
     let (listener, address) = listener().await;
@@ -178,7 +178,7 @@ async fn late_answers_to_what_was_given_up_harm_no_other_request() {
     let requests = async {
         for _ in 0..MANY {
             tokio::select! {
-                _ = send(&connection) => panic!("nobody answered"),
+                _ = send(&connection) => panic!("the server has not responded"),
                 () = was_seen.notified() => {}
             }
         }
@@ -189,7 +189,7 @@ async fn late_answers_to_what_was_given_up_harm_no_other_request() {
 }
 
 #[tokio::test]
-async fn an_answer_comes_to_its_end_also_when_the_connection_is_not_needed_any_more() {
+async fn a_response_completes_after_the_connection_handle_is_dropped() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let peer = async {
@@ -222,11 +222,11 @@ async fn a_sender_learns_that_its_stream_was_reset() {
     };
     let (_peer, response) = tokio::join!(peer, timeout(LONG, connection.send(head(), &message)));
     let _response = response.unwrap().unwrap();
-    timeout(LONG, sender.closed()).await.expect("what it sends now would be lost in silence");
+    timeout(LONG, sender.closed()).await.expect("further messages would be lost silently");
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_message_is_told() {
+async fn the_error_of_a_request_body_is_reported() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let wrong = futures_util::stream::iter([Err::<http_body::Frame<Bytes>, _>(tonic::Status::out_of_range("large"))]);

@@ -55,7 +55,7 @@ impl Peer {
         self.io.write_all(&encoded(kind, flags, stream, bytes)).await.unwrap();
     }
 
-    /// Sends an answer that consists only of headers with status 200.
+    /// Sends a response that consists only of headers with status 200.
     pub(in crate::transport) async fn response(&mut self, stream: u32) {
         self.send(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]).await;
     }

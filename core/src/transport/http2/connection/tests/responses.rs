@@ -1,4 +1,4 @@
-//! What `unary` returns for answers that follow the gRPC protocol, and for those that do not.
+//! What `unary` returns for responses that follow the gRPC protocol, and for those that do not.
 
 use std::cell::Cell;
 
@@ -23,7 +23,7 @@ fn headers(headers: &[(&str, &str)]) -> Vec<u8> {
     headers.iter().flat_map(header).collect()
 }
 
-/// The result of an answer with these data frames and these trailers.
+/// The result of a response with these data frames and these trailers.
 async fn answered(pieces: &[&[u8]], end: &[(&str, &str)]) -> Result<BytesMut, Status> {
     answered_under(&[STATUS_200], pieces, end).await.0
 }
@@ -51,7 +51,7 @@ async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> 
 }
 
 #[tokio::test]
-async fn an_answer_may_come_in_any_pieces_and_each_is_heard() {
+async fn a_response_may_arrive_in_any_chunks_and_each_counts_as_progress() {
     for pieces in [&[&[0, 0, 0, 0, 3, 1, 2, 3][..]][..], &[&[0, 0], &[0, 0, 3, 1], &[2, 3]]] {
         let (response, heard) = answered_under(&[STATUS_200], pieces, OK).await;
         assert_eq!((&response.unwrap()[..], heard), (&[1, 2, 3][..], pieces.len() as u32 + 1), "and the end");
@@ -60,14 +60,14 @@ async fn an_answer_may_come_in_any_pieces_and_each_is_heard() {
 }
 
 #[tokio::test]
-async fn what_is_no_answer_to_one_message_is_an_error_and_not_believed() {
+async fn a_response_that_is_not_exactly_one_message_is_an_error() {
     for (pieces, end, code, words) in [
         (&[&[0, 0, 0, 0, 3, 1, 2][..]][..], OK, Code::Internal, "cut short"),
         (&[], OK, Code::Internal, "cut short"),
         (&[&[1, 0, 0, 0, 0]], OK, Code::Internal, "no message"),
         (&[&[0; 5], &[0; 5]], OK, Code::Internal, "more than one message"),
         (&[&[0, 0, 0, 4, 1]], OK, Code::OutOfRange, "too large"),
-        // A proxy cut the answer short.
+        // A proxy truncated the response.
         (&[&[0; 5]], &[], Code::Unknown, "grpc-status header missing, HTTP status 200"),
         (
             &[&[0; 5]],
@@ -83,7 +83,7 @@ async fn what_is_no_answer_to_one_message_is_an_error_and_not_believed() {
 }
 
 #[tokio::test]
-async fn what_a_proxy_has_to_say_is_no_message_however_it_begins() {
+async fn the_error_page_of_a_proxy_is_never_decoded_as_a_message() {
     // `:status`, as its index in the static table, and a value.
     let bad_gateway = [8, 3, b'5', b'0', b'2'];
     for page in ["<html>Bad Gateway</html>", "404 page not found", "\0\0\0\0\0"] {
@@ -95,7 +95,7 @@ async fn what_a_proxy_has_to_say_is_no_message_however_it_begins() {
 }
 
 #[tokio::test]
-async fn an_http_status_is_never_taken_for_an_answer_of_etcd() {
+async fn an_http_status_is_never_taken_for_a_response_of_etcd() {
     use crate::error::ErrorKind::{ResourceExhausted, Unavailable};
     for number in [204, 401, 403, 404, 405, 413, 429, 500, 502, 503, 504] {
         let head = [&[8, 3], number.to_string().as_bytes()].concat();
@@ -108,7 +108,7 @@ async fn an_http_status_is_never_taken_for_an_answer_of_etcd() {
 }
 
 #[tokio::test]
-async fn after_the_head_of_an_answer_nothing_says_that_the_request_was_not_taken() {
+async fn after_the_response_headers_a_request_never_counts_as_unsent() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let peer = async {
@@ -125,7 +125,7 @@ async fn after_the_head_of_an_answer_nothing_says_that_the_request_was_not_taken
 }
 
 #[tokio::test]
-async fn details_that_cannot_be_decoded_reach_nobody_whichever_way_they_come() {
+async fn undecodable_status_details_are_removed_from_headers_and_trailers() {
     let details = [("grpc-status", "7"), ("grpc-message", "no"), ("grpc-status-details-bin", "*")];
     let in_head = [vec![STATUS_200], headers(&details)].concat();
     for status in [answered(&[], &details).await, answered_under(&in_head, &[], &[]).await.0] {

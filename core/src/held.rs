@@ -1,0 +1,76 @@
+//! What locks, leaderships and leases have in common, for the C library and the program `gocore-etcd`. Not meant for
+//! users of the Rust crate.
+
+use std::time::Duration;
+
+use crate::election::Leadership;
+use crate::error::Result;
+use crate::kv_client::PutOptions;
+use crate::lease::Lease;
+use crate::lock::Lock;
+use crate::loss_reason::LossReason;
+
+/// Something that is held until it is released or lost: a lock, a leadership or a lease.
+pub trait Losable: Send + Sync + 'static {
+    /// See [`Lock::loss`].
+    fn loss(&self) -> impl Future<Output = bool> + Send + 'static;
+    /// See [`Lock::loss_reason`].
+    fn loss_reason(&self) -> Option<LossReason>;
+}
+
+/// Something that contenders compete for: a lock or a leadership.
+pub trait Owned: Losable {
+    /// See [`Lock::key`].
+    fn key(&self) -> &str;
+    /// See [`Lock::token`].
+    fn token(&self) -> i64;
+    /// See [`Lock::is_held`].
+    fn is_held(&self) -> bool;
+    /// See [`Lock::remaining`].
+    fn remaining(&self) -> Duration;
+    /// See [`Lock::put_with`].
+    fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send;
+}
+
+macro_rules! losable {
+    ($($held:ident),*) => {$(
+        impl Losable for $held {
+            fn loss(&self) -> impl Future<Output = bool> + Send + 'static {
+                self.loss()
+            }
+            fn loss_reason(&self) -> Option<LossReason> {
+                self.loss_reason()
+            }
+        }
+    )*};
+}
+
+macro_rules! owned {
+    ($($held:ident: $is_held:ident),*) => {$(
+        impl Owned for $held {
+            fn key(&self) -> &str {
+                self.key()
+            }
+            fn token(&self) -> i64 {
+                self.token()
+            }
+            fn is_held(&self) -> bool {
+                self.$is_held()
+            }
+            fn remaining(&self) -> Duration {
+                self.remaining()
+            }
+            fn put(
+                &self,
+                key: Vec<u8>,
+                value: Vec<u8>,
+                options: PutOptions,
+            ) -> impl Future<Output = Result<i64>> + Send {
+                self.put_with(key, value, options)
+            }
+        }
+    )*};
+}
+
+losable!(Lock, Leadership, Lease);
+owned!(Lock: is_held, Leadership: is_leader);
