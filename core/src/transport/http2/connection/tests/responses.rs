@@ -62,9 +62,9 @@ async fn a_response_may_arrive_in_any_chunks_and_each_counts_as_progress() {
 #[tokio::test]
 async fn a_response_that_is_not_exactly_one_message_is_an_error() {
     for (pieces, end, code, words) in [
-        (&[&[0, 0, 0, 0, 3, 1, 2][..]][..], OK, Code::Internal, "cut short"),
-        (&[], OK, Code::Internal, "cut short"),
-        (&[&[1, 0, 0, 0, 0]], OK, Code::Internal, "no message"),
+        (&[&[0, 0, 0, 0, 3, 1, 2][..]][..], OK, Code::Internal, "truncated"),
+        (&[], OK, Code::Internal, "truncated"),
+        (&[&[1, 0, 0, 0, 0]], OK, Code::Internal, "not a gRPC message"),
         (&[&[0; 5], &[0; 5]], OK, Code::Internal, "more than one message"),
         (&[&[0, 0, 0, 4, 1]], OK, Code::OutOfRange, "too large"),
         // A proxy truncated the response.
@@ -91,7 +91,7 @@ async fn the_error_page_of_a_proxy_is_never_decoded_as_a_message() {
         assert!(status.message().contains("HTTP status 502"), "{status}");
     }
     let status = answered(&[b"<html>"], &[]).await.unwrap_err();
-    assert!(status.message().contains("no message"), "{status}");
+    assert!(status.message().contains("not a gRPC message"), "{status}");
 }
 
 #[tokio::test]
