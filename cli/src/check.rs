@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use gocore_etcd_core::{Client, Cmp, Compare, EndpointStatus, Error, ErrorKind, Op, Txn, known_server_problem};
 use serde::Serialize;
 
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 use crate::http::get;
 use crate::output::{Output, json};
 use crate::settings::{Connect, Settings};
@@ -57,7 +57,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> Outcome<ExitCode
     }
     if report.endpoints.iter().all(|endpoint| endpoint.latency_ms.is_none()) {
         for Endpoint { endpoint, problems, .. } in &report.endpoints {
-            say(&format!("{endpoint}: {}", problems.join("; ")));
+            print_message(&format!("{endpoint}: {}", problems.join("; ")));
         }
     }
     result?;

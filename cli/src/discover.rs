@@ -5,7 +5,7 @@ use gocore_etcd_core::{Client, Descriptor, ServiceEventKind};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::failure::{Outcome, say};
+use crate::failure::{Outcome, print_message};
 use crate::output::Output;
 
 /// List the instances of a service
@@ -34,7 +34,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         [instance.id.clone(), instance.address.clone(), metadata(instance)]
     })?;
     for problem in found.problems {
-        say(&problem.error.to_string());
+        print_message(&problem.error.to_string());
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::{Held, Supervisor, Verdict};
@@ -116,7 +116,7 @@ impl LockArguments {
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
-        let lock = supervisor.limit(self.acquire(client)).await?;
+        let lock = supervisor.interruptible(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
         match supervisor.run(Program { command, variables: vec![token_variable(&lock)], log: None }, &lock).await? {
             Verdict::Lost { .. } => Err(lock_lost(client, &name, &lock)),
@@ -139,7 +139,7 @@ impl LockArguments {
                     // The place in the queue is lost if etcd is unavailable for longer than the TTL. It may still be.
                     Err(error) if error.kind() == ErrorKind::Lost || waits_for_etcd && error.is_retryable() => {
                         waits_for_etcd = true;
-                        say(&format!("trying again: {error}"));
+                        print_message(&format!("trying again: {error}"));
                         sleep(RETRY_INTERVAL).await;
                     }
                     result => return Ok(result?),
@@ -190,15 +190,15 @@ impl LeadArguments {
         let ttl = times.ttl(gocore_etcd_core::election::DEFAULT_ELECTION_TTL);
         loop {
             let campaign = async { Ok(client.campaign(&name, &id, ttl).await) };
-            let leadership = match supervisor.limit(campaign).await? {
+            let leadership = match supervisor.interruptible(campaign).await? {
                 Ok(leadership) => leadership,
                 Err(error) if error.is_retryable() || error.kind() == ErrorKind::Lost => {
-                    say(&format!("trying again: {error}"));
+                    print_message(&format!("trying again: {error}"));
                     let pause = async {
                         sleep(RETRY_INTERVAL).await;
                         Ok(())
                     };
-                    supervisor.limit(pause).await?;
+                    supervisor.interruptible(pause).await?;
                     continue;
                 }
                 Err(error) => return Err(error.into()),
@@ -214,7 +214,7 @@ impl LeadArguments {
             if is_stopping {
                 return Err(Failure::new(failure::LOST, why));
             }
-            say(&why);
+            print_message(&why);
         }
     }
 }

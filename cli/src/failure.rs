@@ -41,7 +41,7 @@ impl Failure {
     /// Prints the line and returns the exit code.
     pub(crate) fn report(&self) -> ExitCode {
         if !self.why.is_empty() {
-            say(&self.why);
+            print_message(&self.why);
         }
         self.code.into()
     }
@@ -69,7 +69,7 @@ pub(crate) fn code_of(status: ExitStatus) -> u8 {
 }
 
 /// Prints one line on standard error.
-pub(crate) fn say(line: &str) {
+pub(crate) fn print_message(line: &str) {
     use std::io::Write;
     // If standard error is closed, there is nowhere to report that.
     let _ = writeln!(std::io::stderr(), "gocore-etcd: {}", escape(line));

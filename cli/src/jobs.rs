@@ -12,7 +12,7 @@ use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
 use crate::exclusive::{Times, lock_lost, token_variable};
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 use crate::guardian::{Options, Program};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
@@ -69,7 +69,7 @@ impl OnceArguments {
         let schedule = due.map_or_else(|| OnceOptions::every(every.unwrap_or_default()), OnceOptions::due);
         let options = schedule.ttl(times.ttl(DEFAULT_LOCK_TTL)).retry(retry);
         let starting = async { Ok(client.once_with(&name, options).await?) };
-        let Some(run) = supervisor.limit(starting).await? else { return Ok(ExitCode::SUCCESS) };
+        let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
         let verdict = supervisor.run(Program { command, variables, log: None }, &*run).await;
@@ -80,7 +80,7 @@ impl OnceArguments {
             Err(failure) => run.fail(&failure.why).await,
         };
         if let Err(error) = recorded {
-            say(&format!("the result of the job {name} may not be recorded: {error}"));
+            print_message(&format!("the result of the job {name} may not be recorded: {error}"));
         }
         verdict.map(Verdict::exit_code)
     }
@@ -119,7 +119,7 @@ async fn list(client: &Client, output: Output) -> Outcome<()> {
     }
     if jobs.is_empty() {
         // Programs may use another prefix than this command.
-        say(&format!("no jobs below {}", client.prefix()));
+        print_message(&format!("no jobs below {}", client.prefix()));
     }
     let rows: Vec<_> = jobs.into_iter().map(row).collect();
     output.list(&rows, ["JOB", "DUE", "HOST", "STARTED", "DURATION", "RESULT"], Clone::clone)
@@ -169,7 +169,7 @@ struct Messages;
 
 impl io::Write for Messages {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        say(String::from_utf8_lossy(line).trim());
+        print_message(String::from_utf8_lossy(line).trim());
         Ok(line.len())
     }
 

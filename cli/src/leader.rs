@@ -5,7 +5,7 @@ use gocore_etcd_core::{Client, ContenderKind, ErrorKind, Leader};
 use serde_json::json;
 
 use crate::contenders;
-use crate::failure::{Outcome, say};
+use crate::failure::{Outcome, print_message};
 use crate::output::Output;
 
 /// Show who leads an election, and the other candidates
@@ -42,7 +42,7 @@ async fn follow(client: &Client, name: &str, output: Output) -> Outcome<()> {
                 output.event(&leader, |_| format!("{identity} leads with token {token}"))?;
             }
             Ok(None) => output.event(&None::<()>, |_| "nobody leads".to_owned())?,
-            Err(error) if error.kind() == ErrorKind::Malformed => say(&error.to_string()),
+            Err(error) if error.kind() == ErrorKind::Malformed => print_message(&error.to_string()),
             Err(error) => return Err(error.into()),
         }
     }

@@ -3,14 +3,14 @@
 use gocore_etcd_core::{Client, ContenderKind};
 
 use crate::contenders;
-use crate::failure::{Outcome, say};
+use crate::failure::{Outcome, print_message};
 use crate::output::Output;
 
 pub(crate) async fn run(client: &Client, output: Output) -> Outcome<()> {
     let contenders = client.contenders_of(ContenderKind::Lock, None).await?;
     if contenders.is_empty() && !output.json {
         // Programs may use another prefix than this command.
-        say(&format!("no locks below {}", client.key(["locks"])));
+        print_message(&format!("no locks below {}", client.key(["locks"])));
     }
     contenders::print(ContenderKind::Lock, contenders, output)
 }

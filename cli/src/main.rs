@@ -98,7 +98,7 @@ fn main() -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return failure::of_usage(&error),
     };
-    signals::end_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
+    signals::reraise_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
 }
 
 fn run(arguments: Arguments) -> Outcome<ExitCode> {
@@ -186,7 +186,7 @@ fn guarded(
     settings.log();
     block_on(async {
         let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;
-        let client = supervisor.limit(Box::pin(settings.connect(connect))).await?;
+        let client = supervisor.interruptible(Box::pin(settings.connect(connect))).await?;
         let result = work(&client, &mut supervisor).await;
         supervisor.finish().await;
         // After an error, such as a lock that was lost while etcd is unavailable, there is probably nothing to release.

@@ -9,7 +9,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, Descriptor, RegisterOptions, Registration, RegistrationState};
 
 use self::checks::Checks;
-use crate::failure::{Outcome, say};
+use crate::failure::{Outcome, print_message};
 use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::{Held, Supervisor};
@@ -81,7 +81,7 @@ impl Arguments {
         } else {
             let registration = match self.lazy {
                 true => client.register_in_background(instance, self.ttl, options)?,
-                false => supervisor.limit(register(client, instance, self.ttl, self.wait_for_etcd)).await?,
+                false => supervisor.interruptible(register(client, instance, self.ttl, self.wait_for_etcd)).await?,
             };
             tokio::spawn(report_conflict(registration.changes(), id));
             registration
@@ -102,7 +102,7 @@ impl Held for Registration {
 async fn register(client: &Client, instance: Descriptor, ttl: Duration, wait_for_etcd: bool) -> Outcome<Registration> {
     loop {
         match client.register(instance.clone(), ttl).await {
-            Err(error) if wait_for_etcd && error.is_retryable() => say(&format!("trying again: {error}")),
+            Err(error) if wait_for_etcd && error.is_retryable() => print_message(&format!("trying again: {error}")),
             result => return Ok(result?),
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
@@ -113,7 +113,7 @@ async fn register(client: &Client, instance: Descriptor, ttl: Duration, wait_for
 async fn report_conflict(mut changes: gocore_etcd_core::RegistrationChanges, id: String) {
     while let Some(state) = changes.next().await {
         if state == RegistrationState::Conflict {
-            say(&format!("{id} was registered by another program, which now has this id"));
+            print_message(&format!("{id} was registered by another program, which now has this id"));
         }
     }
 }

@@ -9,7 +9,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 
 /// The pause before etcd is tried again.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -88,7 +88,7 @@ impl Settings {
                 match Client::connect(config.clone()).await {
                     Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
                         if last.is_none() {
-                            say(&format!("waiting for etcd: {error}"));
+                            print_message(&format!("waiting for etcd: {error}"));
                         }
                         last = Some(error);
                         sleep(RETRY_INTERVAL).await;

@@ -50,23 +50,23 @@ impl Signals {
     }
 
     /// Cancels `work` at a signal, with the exit code of a program that the signal has terminated.
-    pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
         tokio::select! {
             biased;
-            signal = self.next() => Err(ended_by(signal)),
+            signal = self.next() => Err(terminated_by(signal)),
             result = work => result,
         }
     }
 }
 
 /// The exit after a signal, without a message.
-pub(crate) fn ended_by(signal: i32) -> Failure {
+pub(crate) fn terminated_by(signal: i32) -> Failure {
     Failure::new(128 + signal as u8, "")
 }
 
 /// After Ctrl-C, terminates this program by SIGINT, because a shell continues its script after a normal exit. Otherwise
 /// returns the exit code, also that of a command which has handled SIGINT and exited in its own way.
-pub(crate) fn end_if_interrupted(code: ExitCode) -> ExitCode {
+pub(crate) fn reraise_if_interrupted(code: ExitCode) -> ExitCode {
     let is_not_handled = [128 + libc::SIGINT as u8, failure::LOST].map(ExitCode::from).contains(&code);
     if is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed) {
         // SAFETY: plain system calls.

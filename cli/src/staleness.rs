@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::Client;
 
-use crate::failure::say;
+use crate::failure::print_message;
 
 /// How often the status is read.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -20,12 +20,12 @@ pub(crate) async fn report(client: &Client) -> Infallible {
         tokio::time::sleep(INTERVAL).await;
         let age = client.status().watches.iter().filter_map(|watch| watch.age_seconds).fold(0.0, f64::max);
         if age > MAX_AGE && !is_reported {
-            say(&format!(
+            print_message(&format!(
                 "the watch is behind: no response from etcd for {age:.0} s, so the output may be out of date"
             ));
             is_reported = true;
         } else if age == 0.0 && std::mem::take(&mut is_reported) {
-            say("the watch is current again");
+            print_message("the watch is current again");
         }
     }
 }

@@ -20,17 +20,17 @@ use self::launch::{Membership, Port, Timing, find_program, variables};
 use crate::failure::{self, Failure, Outcome};
 use crate::guardian::{Forked, Guardian, Options, Program};
 use crate::output::{Output, print};
-use crate::signals::{Signals, ended_by};
+use crate::signals::{Signals, terminated_by};
 use crate::supervisor::{Supervisor, Verdict};
 
 /// How long etcd may take to start on a busy machine.
-const START: Duration = Duration::from_secs(60);
-const POLL: Duration = Duration::from_millis(20);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const LOG: &str = "log";
 /// Shorter than etcd's defaults, so that a single member elects itself at once and leases may be short.
 const TIMING: Timing = Timing { heartbeat: Duration::from_millis(50), election: Duration::from_millis(500) };
 
-/// Run a private etcd for tests, until a command or standard input ends
+/// Run a private etcd for tests, until a command exits or standard input is closed
 #[derive(Args)]
 #[command(
     after_help = "The command gets the address in $ETCDCTL_ENDPOINTS; without a command, it is printed. The server is \
@@ -77,9 +77,9 @@ impl Prepared {
             (Ok((address, _ports)), Some((forked, command))) => {
                 with_command(&mut server, Supervisor::new(forked, signals)?, command, &address).await
             }
-            (Ok((address, _ports)), None) => until_input_ends(&mut server, &address, output, &mut signals).await,
+            (Ok((address, _ports)), None) => until_input_is_closed(&mut server, &address, output, &mut signals).await,
         };
-        // Ends etcd and removes its data.
+        // Stops etcd and removes its data.
         server.finish().await;
         result
     }
@@ -92,7 +92,7 @@ fn find() -> Outcome<PathBuf> {
         return if path.is_file() {
             Ok(path)
         } else {
-            Err(Failure::new(127, format!("ETCD_BIN: {} is no file", path.display())))
+            Err(Failure::new(127, format!("ETCD_BIN: {} is not a file", path.display())))
         };
     }
     find_program(&env::var_os("PATH").unwrap_or_default(), "etcd").ok_or_else(|| {
@@ -119,24 +119,24 @@ async fn start(
     // On other systems, etcd can listen only once the sockets are closed.
     let ports = cfg!(target_os = "linux").then_some([client, peer]);
     server.start(Program { command, variables, log: Some(directory.join(LOG)) }, None).await?;
-    let end = Instant::now() + START;
+    let end = Instant::now() + START_TIMEOUT;
     let answers = async {
         while Client::connect(ClientConfig::new([address.as_str()])).await.is_err() {
             if Instant::now() > end {
-                return Err(failed(&format!("it does not answer within {START:?}")));
+                return Err(failed(&format!("it does not answer within {START_TIMEOUT:?}")));
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     };
     tokio::select! {
-        answers = signals.limit(answers) => answers?,
-        end = server.ended() => return Err(ended(end, directory)),
+        answers = signals.interruptible(answers) => answers?,
+        end = server.wait() => return Err(startup_failure(end, directory)),
     }
     Ok((address, ports))
 }
 
-/// Runs the command, and ends it if the server ends.
+/// Runs the command, and terminates it if the server exits.
 async fn with_command(
     server: &mut Guardian,
     mut supervisor: Supervisor,
@@ -148,13 +148,13 @@ async fn with_command(
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let result = tokio::select! {
         verdict = supervisor.run(Program { command, variables, log: None }, &()) => verdict.map(Verdict::exit_code),
-        end = server.ended() => Err(end.err().unwrap_or_else(|| failed("it has ended, so the command was ended too"))),
+        end = server.wait() => Err(end.err().unwrap_or_else(|| failed("it has exited, so the command was terminated"))),
     };
     supervisor.finish().await;
     result
 }
 
-async fn until_input_ends(
+async fn until_input_is_closed(
     server: &mut Guardian,
     address: &str,
     output: Output,
@@ -165,27 +165,27 @@ async fn until_input_ends(
     } else {
         print(&format!("{address}\n"))?;
     }
-    // A thread of its own does not keep this program from ending.
-    let (send, input_ended) = oneshot::channel();
+    // A thread of its own does not keep this program from exiting.
+    let (send, input_closed) = oneshot::channel();
     thread::spawn(move || {
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         let _ = send.send(());
     });
     tokio::select! {
-        _ = input_ended => Ok(ExitCode::SUCCESS),
-        signal = signals.next() => Err(ended_by(signal)),
-        end = server.ended() => Err(end.map_or_else(|failure| failure, |_| failed("it has ended"))),
+        _ = input_closed => Ok(ExitCode::SUCCESS),
+        signal = signals.next() => Err(terminated_by(signal)),
+        end = server.wait() => Err(end.map_or_else(|failure| failure, |_| failed("it has exited"))),
     }
 }
 
-/// Why the server has ended before it answered: the last line of its log.
-fn ended(end: Outcome<()>, directory: &Path) -> Failure {
+/// Why the server has exited before it answered: the last line of its log.
+fn startup_failure(end: Outcome<()>, directory: &Path) -> Failure {
     if let Err(failure) = end {
         return failure;
     }
     let log = fs::read(directory.join(LOG)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
-    failed(&format!("it has ended: {}", log.lines().last().unwrap_or("without a message")))
+    failed(&format!("it has exited: {}", log.lines().last().unwrap_or("without a message")))
 }
 
 fn failed(why: &str) -> Failure {

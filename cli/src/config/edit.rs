@@ -12,8 +12,8 @@ use tokio::process::Command;
 use tokio::sync::oneshot;
 
 use super::{file, load};
-use crate::failure::{self, Failure, Outcome, say};
-use crate::signals::{Signals, ended_by};
+use crate::failure::{self, Failure, Outcome, print_message};
+use crate::signals::{Signals, terminated_by};
 
 pub(super) async fn run(source: &EtcdSource, name: &str) -> Outcome<()> {
     let stored = match load(source).await {
@@ -26,12 +26,12 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> Outcome<()> {
     let mut signals = Signals::receive()?;
     match edited(&file, &before, &mut signals).await {
         Ok(None) => {
-            say(&format!("{name} was not changed"));
+            print_message(&format!("{name} was not changed"));
             Ok(())
         }
         Ok(Some(document)) => match source.save_if(&document, stored.revision()).await {
             Ok(revision) => {
-                say(&format!("{name} was saved at revision {revision}"));
+                print_message(&format!("{name} was saved at revision {revision}"));
                 Ok(())
             }
             Err(error) => Err(kept(file, &before, error.into())),
@@ -57,7 +57,7 @@ async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Opt
         }
         let error = match file::parse(&text) {
             Ok(document) => {
-                document.warnings().iter().for_each(|warning| say(&format!("warning: {warning}")));
+                document.warnings().iter().for_each(|warning| print_message(&format!("warning: {warning}")));
                 return Ok(Some(document));
             }
             Err(failure) => failure,
@@ -65,8 +65,8 @@ async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Opt
         if !io::stdin().is_terminal() {
             return Err(error);
         }
-        say(&format!("{}. Edit again? [Y/n]", error.why));
-        if signals.limit(answer()).await?.trim().to_lowercase().starts_with('n') {
+        print_message(&format!("{}. Edit again? [Y/n]", error.why));
+        if signals.interruptible(answer()).await?.trim().to_lowercase().starts_with('n') {
             return Err(error);
         }
     }
@@ -90,7 +90,7 @@ async fn open_editor(file: &Path, signals: &mut Signals) -> Outcome<()> {
             signal = signals.next() => match signal {
                 // Ctrl-C and Ctrl-\ are for the editor, which gets them from the terminal.
                 libc::SIGINT | libc::SIGQUIT => {}
-                signal => return Err(ended_by(signal)),
+                signal => return Err(terminated_by(signal)),
             },
         }
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use gocore_etcd_core::Document;
 
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 use crate::output::print;
 
 /// More than the reader of YAML accepts, also in UTF-16.
@@ -25,7 +25,7 @@ pub(super) fn read(file: &str) -> Outcome<Document> {
         _ => Failure::new(failure::OTHER, format!("{file}: {error}")),
     })?;
     let document = parse(&yaml).map_err(|failure| Failure::new(failure.code, format!("{file}: {}", failure.why)))?;
-    document.warnings().iter().for_each(|warning| say(&format!("warning: {file}: {warning}")));
+    document.warnings().iter().for_each(|warning| print_message(&format!("warning: {file}: {warning}")));
     Ok(document)
 }
 

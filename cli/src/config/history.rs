@@ -5,7 +5,7 @@ use gocore_etcd_core::config::engine::{Editor, Recorded};
 use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
 use serde::Serialize;
 
-use crate::failure::{Outcome, say};
+use crate::failure::{Outcome, print_message};
 use crate::output::Output;
 
 /// The options of each command that changes a configuration.
@@ -33,7 +33,7 @@ impl Recording {
         let recorded = Editor(&source).recorded();
         match &recorded {
             Recorded::Version { is_first: true, .. } => print_that_copies_remain(name),
-            Recorded::Denied(why) => say(&format!("warning: {why}")),
+            Recorded::Denied(why) => print_message(&format!("warning: {why}")),
             Recorded::Version { .. } | Recorded::Nothing => {}
         }
         Ok(recorded)
@@ -41,7 +41,7 @@ impl Recording {
 }
 
 fn print_that_copies_remain(name: &str) {
-    say(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
+    print_message(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
 }
 
 /// Prints that a deleted configuration still has copies, unless that was printed already or it has none.
@@ -73,7 +73,9 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
     let versions = source.history().await?;
     // The hint is left out for a user who may only read the history.
     if Editor(source).differs_from_history().await.unwrap_or(false) {
-        say("the stored configuration differs from the newest version: it has changes that are not recorded yet");
+        print_message(
+            "the stored configuration differs from the newest version: it has changes that are not recorded yet",
+        );
     }
     let versions = versions.into_iter().map(|it| Version {
         version: it.version,
@@ -94,23 +96,23 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
 pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<()> {
     let (revision, target, nested) = Editor(source).rollback(version).await?;
     if let Some(key) = nested {
-        say(&format!(
+        print_message(&format!(
             "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
         ));
     }
-    say(&format!("{name} was rolled back to {target}, and saved at revision {revision}"));
+    print_message(&format!("{name} was rolled back to {target}, and saved at revision {revision}"));
     Ok(())
 }
 
 pub(super) async fn forget(source: &EtcdSource, name: &str) -> Outcome<()> {
     source.forget_history().await?;
-    say(&format!(
+    print_message(&format!(
         "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
     ));
     let name = name.trim_matches('/');
     for (slash, _) in name.match_indices('/') {
         let outer = &name[..slash];
-        say(&format!(
+        print_message(&format!(
             "warning: a history of {outer} also has copies of these values; `config forget {outer}` deletes them"
         ));
     }

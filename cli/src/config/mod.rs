@@ -15,7 +15,7 @@ use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSou
 use serde_json::json;
 
 use self::history::Recording;
-use crate::failure::{self, Failure, Outcome, say};
+use crate::failure::{self, Failure, Outcome, print_message};
 use crate::output::{Output, json_text, text};
 
 /// Read, change and follow configurations
@@ -229,7 +229,7 @@ async fn load(source: &EtcdSource) -> Outcome<Document> {
 }
 
 fn warned(document: Document) -> Document {
-    document.warnings().iter().for_each(|warning| say(&format!("warning: {warning}")));
+    document.warnings().iter().for_each(|warning| print_message(&format!("warning: {warning}")));
     document
 }
 
@@ -258,7 +258,7 @@ fn changed_by_json(document: &Document) -> Vec<String> {
 /// The warnings do not contain the values, which may be secrets.
 fn warn_of_json(paths: &[String]) {
     for path in paths {
-        say(&format!(
+        print_message(&format!(
             "warning: {path}: JSON changes how this value is written, so a program that expects a string would read another one; omit --json, or store the value with `config set --text`"
         ));
     }
@@ -267,11 +267,11 @@ fn warn_of_json(paths: &[String]) {
 async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> Outcome<()> {
     let value = if is_string { value::string(given) } else { value::parse(given) };
     match Editor(source).set(path, &value).await? {
-        Replaced::NoConfiguration => say(&format!("{name} did not exist and was created")),
+        Replaced::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
         Replaced::Value(before) if !is_string => match (before.kind(), value.kind()) {
             // A program that expects a string gets a number or a boolean as it was typed.
             ("null", _) | ("a string", "a number" | "a boolean") => {}
-            (before, now) if before != now => say(&format!("warning: {path} was {before} and is now {now}")),
+            (before, now) if before != now => print_message(&format!("warning: {path} was {before} and is now {now}")),
             _ => {}
         },
         Replaced::Value(_) | Replaced::NoValue => {}
@@ -286,7 +286,7 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
         }
         _ => error.into(),
     })?;
-    say(&format!("{name} was deleted at revision {revision}"));
+    print_message(&format!("{name} was deleted at revision {revision}"));
     Ok(())
 }
 
@@ -298,13 +298,13 @@ async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) ->
         Editor(source).save_keeping_nested(&document).await?
     };
     warn_of_kept_keys(nested);
-    say(&format!("{name} was saved at revision {revision}"));
+    print_message(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }
 
 fn warn_of_kept_keys(example: Option<String>) {
     if let Some(key) = example {
-        say(&format!(
+        print_message(&format!(
             "warning: keys such as {key} may belong to a nested configuration and stay; `import --recursive` deletes them"
         ));
     }
@@ -334,7 +334,7 @@ async fn diff(
 async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<bool> {
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
     let (document, malformed) = Editor(source).load_readable_version(version).await?;
-    document.warnings().iter().for_each(|warning| say(&format!("warning: {label}: {warning}")));
+    document.warnings().iter().for_each(|warning| print_message(&format!("warning: {label}: {warning}")));
     diff(source, name, &document, &malformed, &label, true).await
 }
 
@@ -347,7 +347,7 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
                 return Err(error.into());
             }
             Err(error) => {
-                say(&error.to_string());
+                print_message(&error.to_string());
                 continue;
             }
         };

@@ -148,7 +148,7 @@ impl Guardian {
     }
 
     /// Waits until no process is left. Errors and cancel safety are those of [`Guardian::progress`].
-    pub(crate) async fn ended(&mut self) -> Outcome<()> {
+    pub(crate) async fn wait(&mut self) -> Outcome<()> {
         while let Progress::Exited = self.progress().await? {}
         Ok(())
     }
@@ -211,7 +211,7 @@ mod tests {
                 guardian.kill().await.unwrap();
             }
             drop(theirs);
-            let failure = guardian.ended().await.unwrap_err();
+            let failure = guardian.wait().await.unwrap_err();
             assert!(failure.why.ends_with("so the command was killed too"), "{}", failure.why);
         }
     }

@@ -27,7 +27,7 @@ pub(super) struct Plan {
     terminate_at: u64,
     kill_at: u64,
     is_terminated: bool,
-    command_has_ended: bool,
+    command_has_exited: bool,
     /// Whether the command was terminated because of its lock.
     pub(super) lost: bool,
 }
@@ -40,7 +40,7 @@ impl Plan {
             terminate_at: u64::MAX,
             kill_at: u64::MAX,
             is_terminated: false,
-            command_has_ended: false,
+            command_has_exited: false,
             lost: false,
         };
         if let Some(until) = held_until {
@@ -57,21 +57,21 @@ impl Plan {
     }
 
     /// The command itself has exited. Schedules the termination of its remaining processes.
-    pub(super) fn command_ended(&mut self, now: u64) {
-        self.command_has_ended = true;
+    pub(super) fn command_exited(&mut self, now: u64) {
+        self.command_has_exited = true;
         self.terminate_at = self.terminate_at.min(now.saturating_add(nanos(ORPHAN_GRACE)));
     }
 
     /// The lock is lost, or nobody holds it any more.
     pub(super) fn kill(&mut self, now: u64) {
-        self.lost |= !self.command_has_ended;
+        self.lost |= !self.command_has_exited;
         self.kill_at = self.kill_at.min(now);
     }
 
     pub(super) fn next(&mut self, now: u64) -> Step {
         // Without a lock, `held_until` is never reached, and there is no warning before it.
         let warn_at = if self.held_until == u64::MAX { u64::MAX } else { self.held_until.saturating_sub(self.grace) };
-        self.lost |= now >= warn_at && !self.command_has_ended;
+        self.lost |= now >= warn_at && !self.command_has_exited;
         let kill_at = self.held_until.min(self.kill_at);
         if now >= kill_at {
             return Step::Kill;

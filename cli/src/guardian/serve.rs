@@ -144,7 +144,7 @@ fn handle_requests(
             (Event::Ended(pid, status), Some(running)) if pid == running.pid => {
                 running.status = status;
                 running.pid = 0;
-                running.plan.command_ended(plan::now());
+                running.plan.command_exited(plan::now());
                 report(&Report::Exited);
             }
             (Event::Request(Request::HeldUntil(until)), Some(running)) => running.plan.hold_until(until),

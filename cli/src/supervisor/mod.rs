@@ -55,8 +55,8 @@ impl Supervisor {
     }
 
     /// Waits for `work` while no command runs. A signal cancels it and returns a failure with the signal's exit code.
-    pub(crate) async fn limit<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
-        self.signals.limit(work).await
+    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+        self.signals.interruptible(work).await
     }
 
     /// Runs a command and returns when no process of it is left, with an error too. So `held` can be released then.

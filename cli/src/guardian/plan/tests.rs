@@ -37,7 +37,7 @@ fn a_machine_that_slept_past_the_deadline_kills_without_warning() {
 fn what_a_command_leaves_behind_gets_a_moment_then_sigterm_then_sigkill() {
     let mut plan = Plan::new(Duration::from_secs(10), None);
     assert_eq!(plan.next(5 * SECOND), Step::Wait(u64::MAX));
-    plan.command_ended(5 * SECOND);
+    plan.command_exited(5 * SECOND);
     assert_eq!(plan.next(5 * SECOND), Step::Wait(6 * SECOND));
     assert_eq!(plan.next(6 * SECOND), Step::Terminate);
     assert_eq!(plan.next(6 * SECOND), Step::Wait(16 * SECOND));
@@ -48,7 +48,7 @@ fn what_a_command_leaves_behind_gets_a_moment_then_sigterm_then_sigkill() {
 #[test]
 fn the_lock_may_expire_before_the_remaining_processes_exit() {
     let mut plan = with_lock(30);
-    plan.command_ended(18 * SECOND);
+    plan.command_exited(18 * SECOND);
     assert_eq!(plan.next(19 * SECOND), Step::Terminate);
     assert_eq!(plan.next(19 * SECOND), Step::Wait(29 * SECOND));
     plan.kill(20 * SECOND);
