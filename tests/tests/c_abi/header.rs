@@ -181,7 +181,7 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
     assert!(dynamic.contains("soname: [libgocore_etcd.so.0]") && dynamic.contains("NODELETE"), "{dynamic}");
 }
 
-/// The simulation replaces the network and makes mistakes on purpose. Only its own build may contain any of that.
+/// The simulation replaces the network. Only its own build may contain that code.
 #[test]
 fn the_library_has_no_trace_of_the_simulation() {
     let library = library("libgocore_etcd.so");
@@ -190,5 +190,5 @@ fn the_library_has_no_trace_of_the_simulation() {
         grep.expect("grep runs").success()
     };
     assert!(found("lock.acquire"), "texts of the library are found");
-    assert!(!found("lease-without-margin"), "the library can make mistakes on purpose");
+    assert!(!found("runs in a simulated world"), "the library contains core/src/simulation.rs");
 }

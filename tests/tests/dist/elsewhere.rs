@@ -7,7 +7,7 @@ use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::zig::Zig;
 use gocore_etcd_tests::skip::is_omitted;
-use gocore_etcd_tests::{debian, not_to_be_had};
+use gocore_etcd_tests::{debian, skip_unsupported};
 
 use crate::{User, release, succeeded, uses};
 
@@ -35,12 +35,12 @@ pub(crate) fn emulator() -> PathBuf {
 /// packages that the tests build are not for Arm.
 pub(crate) fn has(platform: Platform, what: &str) -> bool {
     if env::consts::ARCH != "x86_64" {
-        not_to_be_had(what, "this machine is not x86-64");
+        skip_unsupported(what, "this machine is not x86-64");
         return false;
     }
     let is_there = release().join(format!("{}.tar.gz", dist::name(platform))).exists();
     if !is_there {
-        not_to_be_had(what, "only with GOCORE_ETCD_DIST, the directory of a release for all platforms");
+        skip_unsupported(what, "only with GOCORE_ETCD_DIST, the directory of a release for all platforms");
     }
     is_there
 }

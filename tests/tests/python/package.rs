@@ -1,6 +1,6 @@
 //! Runs pytest on the installed wheel, with the default interpreter and with others.
 
-use gocore_etcd_tests::not_to_be_had;
+use gocore_etcd_tests::skip_unsupported;
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::is_omitted;
 
@@ -22,7 +22,7 @@ fn the_same_wheel_serves_the_other_interpreters_of_the_machine() {
     }
     let others = Python::others();
     if others.is_empty() {
-        return not_to_be_had("the wheel on other Pythons", "this machine has one that it supports");
+        return skip_unsupported("the wheel on other Pythons", "this machine has one that it supports");
     }
     let dir = tempfile::tempdir().expect("a directory");
     let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
