@@ -155,5 +155,3 @@ pub async fn dropped_at_every_await<T>(
     }
     panic!("{what}: not ended with {MAX_POLLS} polls");
 }
-
-pub use poll_repeatedly as looking_briefly;

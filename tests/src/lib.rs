@@ -76,7 +76,3 @@ pub use server::{Auth, Server, ServerOptions, Token};
 pub use skip::{not_checked, not_run, skip_unsupported};
 pub use tls::Pki;
 pub use trace::Log;
-
-mod old_names;
-pub use fixtures as story;
-pub use old_names::*;

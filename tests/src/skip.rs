@@ -67,5 +67,3 @@ fn record(line: &str) {
         panic!("{NOT_RUN}={}: {error}", path.to_string_lossy());
     }
 }
-
-pub use skip_unsupported as not_to_be_had;

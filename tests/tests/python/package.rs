@@ -1,8 +1,8 @@
 //! Runs pytest on the installed wheel, with the default interpreter and with others.
 
-use gocore_etcd_tests::skip_unsupported;
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip_unsupported;
 
 use crate::pytest;
 
