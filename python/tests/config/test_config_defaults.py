@@ -180,8 +180,11 @@ class Weighted:
 def test_unknown_fields_follow_their_items_when_all_items_change(manager, place):
     place.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
     settings = manager(Weighted([]))
-    settings.update(lambda _: Weighted([Weight(host, 2) for host in "bcz"]))
-    assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", None]
+    # z may be a new item, or a with another name.
+    with pytest.raises(InvalidArgumentError, match="not clear which changed item"):
+        settings.update(lambda _: Weighted([Weight(host, 2) for host in "bcz"]))
+    settings.update(lambda _: Weighted([Weight(host, 2) for host in "bca"]))
+    assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", "A"]
 
 
 def test_a_changed_item_from_the_environment_is_not_stored(manager, monkeypatch):
@@ -209,3 +212,21 @@ def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defau
     assert not (place.path / "app.yaml").exists()
     settings.update(lambda _: Listed(hosts=["x"]))
     assert FileSource(place.path, "app").load().flat() == {"hosts": ["x"]}
+
+
+class EnvironmentFirst(Listed):
+    port: int = 80
+
+    @classmethod
+    def settings_customise_sources(cls, settings_cls, init_settings, env_settings, **_):
+        return env_settings, init_settings
+
+
+def test_items_from_the_environment_are_not_stored_if_the_class_prefers_them(manager, place, monkeypatch):
+    monkeypatch.setenv("APP_HOSTS", '["hush"]')
+    place.write("hosts: [stored]")
+    settings = manager(EnvironmentFirst())
+    with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
+        settings.update(lambda newest: newest.hosts.append("x"))
+    settings.update(lambda newest: setattr(newest, "port", 81))
+    assert FileSource(place.path, "app").load().flat() == {"hosts": ["stored"], "port": 81}

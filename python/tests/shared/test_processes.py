@@ -148,6 +148,7 @@ _kept = []
 
 def _take_and_keep(endpoint, prefix):
     from gocore_etcd._internal.shared import lifetime
+
     lifetime.EXIT_TIMEOUT = 30
     client = Client(endpoint, prefix=prefix)
     _kept.extend([client, client.lock("kept", ttl=60)])

@@ -39,6 +39,10 @@ class Form(Generic[T]):
         self._read = _reader(defaults)
         self.like: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
+        shown = self.public_defaults().flat()
+        self._local_lists = {
+            path: value for path, value in self.defaults.flat().items() if isinstance(value, list) and path not in shown
+        }
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -55,6 +59,14 @@ class Form(Generic[T]):
         shown = self.public_defaults().flat()
         hidden = [path for path, value in self.defaults.flat().items() if shown.get(path) != value]
         return hidden + [path for path, field in all_fields(self.initial) if field.is_secret]
+
+    def overriding_lists(self, document: Document, converted: Document) -> list[str]:
+        """Return the paths of the lists that the type has taken from its own sources instead of the document.
+
+        A class of pydantic-settings can give the environment precedence. The core does not see that.
+        """
+        local = self._local_lists.items()
+        return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
     def _without_required(self, settings: Settings) -> Document:
         document = Document(settings)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
-from gocore_etcd._errors import ConflictError, WrongContextError
+from gocore_etcd._errors import ConflictError, WrongContextError, invalid
 from gocore_etcd._internal.config.settings import Form, has_values, reason
 from gocore_etcd._internal.shared.call import Call, nothing, same
 from gocore_etcd._internal.shared.handlers import decision, is_async
@@ -38,6 +38,8 @@ class InForce(Generic[T]):
     settings: T
     is_complete: bool = True
     """False for defaults that lack required values."""
+    overriding_lists: Sequence[str] = ()
+    """The paths of the lists that are from the environment, although the sources have others."""
 
 
 class ManagerSteps(Generic[T]):
@@ -105,6 +107,9 @@ class ManagerSteps(Generic[T]):
         written = Document(settings)
         # `settings` may be the object in force, changed in place. Restore that, in case the new settings are refused.
         self._restore()
+        for path in given.value.overriding_lists:
+            if written.get(path) != given.value.document.get(path):
+                raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
         candidate = yield Call(op, lambda: _native.config_write(native, left(), written, given, is_strict), same)
         # If another layer overrides a written value, the settings to be stored differ from those to be in force: check
         # both.
@@ -148,7 +153,8 @@ class ManagerSteps(Generic[T]):
         settings = self._form.settings(document, like)
         if self._validate is not None and decision(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
-        return InForce(Document(settings), settings)
+        converted = Document(settings)
+        return InForce(converted, settings, overriding_lists=self._form.overriding_lists(document, converted))
 
     def _in_force(self) -> InForce[T]:
         in_force: InForce[T] = self._native.get()
