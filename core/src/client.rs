@@ -205,7 +205,7 @@ impl Client {
             return Ok(());
         }
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);
-        Err(error.with_detail("etcd was away: keys that could not be deleted expire with their TTL"))
+        Err(error.with_detail("etcd was unavailable: keys that could not be deleted expire with their TTL"))
     }
 
     /// Ends when the client is closed and all its tasks have ended. Does not keep the client alive.

@@ -100,9 +100,6 @@ mod view;
 mod watch;
 mod wire;
 
-// The former paths, which config/ still uses.
-use {kv_client as key_value, kv_client as range, kv_client as txn, sync as mutex};
-
 pub use client::Client;
 pub use client_config::{ClientConfig, Pem, TlsConfig};
 pub use cluster::{Cluster, Member, MemberStatus};

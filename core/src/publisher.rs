@@ -147,8 +147,7 @@ impl Publisher {
             }
             let ttl = self.shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
             let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.shared.key).with_retryable(false);
-            Err(error
-                .with_detail(format!("etcd is unavailable: the lease ends by itself, {ttl} s after its last renewal")))
+            Err(error.with_detail(format!("etcd is unavailable: the lease expires {ttl} s after its last renewal")))
         };
         self.removed.get_or_init(result).clone()
     }

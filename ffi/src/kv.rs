@@ -20,6 +20,7 @@ use std::ffi::c_void;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{Limit, check_key, check_lease, checked_range, renamed};
+use gocore_etcd_core::held::Owned;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
@@ -28,7 +29,6 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::HeldShared;
-use crate::common::held::owned::Owned;
 use crate::common::out::{Out, Plain};
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};

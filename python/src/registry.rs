@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, begun_pause, checked_register};
+use gocore_etcd_core::bridge::{Limit, checked_register, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -23,7 +23,7 @@ use crate::shared::operation::Operation;
 
 /// Defines the methods that registrations and publications share. `$op` is the prefix of the names of their operations.
 macro_rules! published_methods {
-    ($class:ident, $op:literal, $begun_pause:ident, $release:ident, { $($own:tt)* }) => {
+    ($class:ident, $op:literal, $start_pause:ident, $release:ident, { $($own:tt)* }) => {
         #[pymethods]
         impl $class {
             #[getter]
@@ -53,7 +53,7 @@ macro_rules! published_methods {
             /// Starts pausing or resuming; the result is None.
             fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
                 let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
-                enter(py, call.op, || self.0.begin(call, |held| $begun_pause(&held, is_paused), |py, ()| Ok(py.None())))
+                enter(py, call.op, || self.0.begin(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
             }
 
             /// Starts removing the key; the result is None.
@@ -80,7 +80,7 @@ impl Registration {
     }
 }
 
-published_methods! { Registration, "registration", begun_pause, deregister, {
+published_methods! { Registration, "registration", start_pause, deregister, {
     #[getter]
     fn key(&self) -> &str {
         self.0.key()

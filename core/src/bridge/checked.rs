@@ -152,7 +152,7 @@ pub fn checked_update(
 
 /// [`Registration::pause`] or [`Registration::resume`]. The desired state changes before this returns; the future does
 /// the rest.
-pub fn begun_pause(
+pub fn start_pause(
     registration: &Registration,
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
@@ -184,8 +184,8 @@ pub fn checked_publication_update(
     publication.updating(value)
 }
 
-/// [`Publication::pause`] or [`Publication::resume`], as [`begun_pause`].
-pub fn begun_publication_pause(
+/// [`Publication::pause`] or [`Publication::resume`], as [`start_pause`].
+pub fn start_publication_pause(
     publication: &Publication,
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {

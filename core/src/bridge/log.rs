@@ -85,7 +85,7 @@ impl Log {
     }
 
     /// Whether there is a listener for this severity.
-    pub fn is_heard(level: LogLevel) -> bool {
+    pub fn is_enabled(level: LogLevel) -> bool {
         let Some(listeners) = LISTENERS.existing() else { return false };
         let listeners = locked(listeners);
         listeners.iter().any(|listener| listener.log.upgrade().is_some_and(|log| level <= log.max_level))

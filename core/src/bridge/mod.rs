@@ -3,7 +3,7 @@
 //! # Layout
 //! - `runtime`: one tokio runtime per process, started with the first client and ended after the last;
 //!   `runtime/driver`: which thread runs it
-//! - `signal_mask`: blocks the host's signals where a handler could stop the runtime
+//! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `checked`: blocking calls whose arguments are checked before they start
 //! - `event_stream`: the events of a watch or an observation, for a consumer in the other language
@@ -35,11 +35,11 @@ mod signal_mask;
 mod thread_sanitizer;
 
 pub use checked::{
-    begun_pause, check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs,
-    checked_lock, checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update,
-    lock_of_run, unix_millis,
+    check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs, checked_lock,
+    checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update, lock_of_run,
+    start_pause, unix_millis,
 };
-pub use checked::{begun_publication_pause, checked_publication_update, checked_publish};
+pub use checked::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventStream, Taken};
 pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};
@@ -54,7 +54,7 @@ pub use runtime::{Runtime, Work};
 pub use signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals, wait_for_threads};
 pub use thread_sanitizer::{happens_after, happens_before};
 
-/// The part of a range that begins at `key`.
+/// The part of a range that starts at `key`.
 pub fn from_key(mut range: crate::Range, key: &[u8]) -> crate::Range {
     range.key = key.to_vec();
     range
@@ -71,12 +71,12 @@ pub fn key_of(view: &crate::ServiceView) -> &str {
     view.key()
 }
 
-/// The state of a candidacy now, then each change, and each failure that does not pass by itself. Any number of consumers may
+/// The state of a candidacy now, then each change, and each failure that is not transient. Any number of consumers may
 /// have a stream.
-pub fn candidacy_news(
+pub fn candidacy_states(
     candidacy: &crate::Candidacy,
 ) -> impl futures_util::Stream<Item = crate::Result<crate::CandidacyState>> + Send + 'static + use<> {
-    candidacy.news()
+    candidacy.states()
 }
 
 #[cfg(test)]

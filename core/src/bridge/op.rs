@@ -11,10 +11,10 @@ use tokio_util::sync::CancellationToken;
 use super::guard::{caught, panic_for_a_test};
 use super::runtime::{Runtime, Work};
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::Deadline;
 
-/// The time limit of an operation.
+/// The timeout of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// The default of the call.
@@ -33,12 +33,12 @@ impl Limit {
         }
     }
 
-    /// The limit for a single request. None: the client's default.
+    /// The timeout of a single request. None: the client's default.
     pub fn for_request(self) -> Option<Duration> {
         match self {
             Limit::Default => None,
             Limit::After(duration) => Some(duration),
-            // A request always has a limit. A year has the same effect as none.
+            // A request always has a timeout. A year has the same effect as none.
             Limit::Never => Some(Duration::from_secs(365 * 24 * 3600)),
         }
     }
@@ -80,7 +80,7 @@ pub struct Operation(CancelToken);
 impl Operation {
     /// Starts `work` on `runtime`. `complete` is called exactly once, on the thread that runs the runtime, so it must
     /// not block. It receives the result, or Cancelled if the operation was cancelled first, DeadlineExceeded at the
-    /// limit, Internal if `work` panicked, Closed if the runtime ended.
+    /// timeout, Internal if `work` panicked, Closed if the runtime ended.
     pub fn start<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,
@@ -94,9 +94,9 @@ impl Operation {
         operation
     }
 
-    /// As [`start`](Self::start), but nothing runs until the work is given to a runtime. The limit starts now. If
-    /// `writes` is true, Cancelled and DeadlineExceeded say that the write may have been applied. Work that is
-    /// dropped completes with Closed.
+    /// As [`start`](Self::start), but nothing runs until the work is given to a runtime. The timeout starts now. If
+    /// `writes` is true, Cancelled and DeadlineExceeded say that the write may have been applied. Work that is dropped
+    /// completes with Closed.
     pub fn prepare<T: Send + 'static>(
         op: &'static str,
         writes: bool,
@@ -136,7 +136,7 @@ impl Operation {
     /// itself.
     ///
     /// # Errors
-    /// Those of [`Operation::start`].
+    /// Same as for [`Operation::start`].
     pub fn run<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,

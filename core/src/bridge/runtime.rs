@@ -1,10 +1,11 @@
 //! One tokio runtime per process, and the thread that runs it.
 //!
 //! It starts with the first client and ends after the last client has released everything. It is a current-thread
-//! runtime: request latency is lower (p50 of a get: 107 µs instead of 160 µs with a multi-thread runtime), and a host
-//! that embeds the library expects few threads. An application thread that waits for a result may run the runtime
-//! itself (see `driver`). Our own threads block the host's signals. So does an application thread while it runs the
-//! runtime or holds one of its locks: a signal handler that blocks or calls `exit` there would stop all renewals.
+//! runtime: request latency is lower (p50 of a get: 107 µs instead of 160 µs with a multi-thread runtime), and an
+//! application that embeds the library expects few threads. An application thread that waits for a result may run the
+//! runtime itself (see `driver`). Our own threads block the application's signals. So does an application thread while
+//! it runs the runtime or holds one of its locks: a signal handler that blocks or calls `exit` there would stop all
+//! renewals.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -20,7 +21,7 @@ use super::signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_sig
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind, Result};
-use crate::mutex::locked;
+use crate::sync::locked;
 use crate::time::Deadline;
 
 mod driver;
@@ -81,7 +82,7 @@ impl Runtime {
     /// Connects a client whose tasks run here. The runtime keeps running until they have ended.
     ///
     /// # Errors
-    /// Those of [`Client::connect`].
+    /// Same as for [`Client::connect`].
     pub async fn connect(self, config: ClientConfig) -> Result<Client> {
         let client = Client::connect(config).await?;
         let ended = client.ended();
@@ -117,8 +118,8 @@ impl Runtime {
         self.0.driver.wake_driver_thread();
     }
 
-    /// Polls `work` once on this thread and returns the rest of it. So everything that it does before it first waits has
-    /// been done when this returns, except on a thread that is ending, where nothing can be polled.
+    /// Polls `work` once on this thread and returns a future for the remainder. So everything before its first await
+    /// point has run when this returns, except on a thread that is exiting, where nothing can be polled.
     pub fn begin<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
@@ -129,7 +130,7 @@ impl Runtime {
         } else {
             let _blocked = BlockedSignals::new();
             let _context = self.handle().enter();
-            // No waker is needed, because whoever runs the rest polls it at once.
+            // No waker is needed, because the caller polls the returned future immediately.
             work.as_mut().poll(&mut Context::from_waker(Waker::noop()))
         };
         async move {
@@ -140,7 +141,7 @@ impl Runtime {
         }
     }
 
-    /// Runs several pieces of work in the background. All of them are first polled in the same turn of the scheduler.
+    /// Runs several pieces of work in the background. All of them are first polled in the same scheduler tick.
     pub fn spawn_all(work: Vec<(Self, Work)>) {
         if let Some((first, _)) = work.first() {
             // Wakes the runtime once instead of once for each.
@@ -150,7 +151,7 @@ impl Runtime {
 
     /// Runs `work` while this thread waits for its result with `wait`, which receives the rest of `timeout`. If no
     /// other thread is waiting, this thread runs the runtime itself for the first milliseconds, and usually the result
-    /// is there when `wait` is called. After the timeout the work continues in the background.
+    /// is ready when `wait` is called. After the timeout the work continues in the background.
     pub fn wait_for<T>(&self, work: Work, timeout: Duration, wait: impl FnOnce(Duration) -> T) -> T {
         let deadline = Deadline::after(timeout);
         let _blocked = BlockedSignals::new();

@@ -1,5 +1,5 @@
-//! Blocks the host's signals in the library's threads, and in application threads while they run the runtime or may hold
-//! a lock that it needs. A signal handler that blocks or calls `exit` there would stop all renewals.
+//! Blocks the application's signals in the library's threads, and in application threads while they run the runtime or
+//! may hold a lock that it needs. A signal handler that blocks or calls `exit` there would stop all renewals.
 
 use std::cell::Cell;
 use std::marker::PhantomData;
@@ -12,7 +12,7 @@ use std::{io, ptr, thread};
 use tokio::runtime::Handle;
 
 use super::per_process::PerProcess;
-use crate::mutex::locked;
+use crate::sync::locked;
 
 /// As much as a program's main thread usually has, because callbacks run on these threads.
 const STACK_SIZE: usize = 8 << 20;
@@ -20,7 +20,7 @@ const STACK_SIZE: usize = 8 << 20;
 /// The threads that may still run.
 static THREADS: PerProcess<Mutex<Vec<JoinHandle<()>>>> = PerProcess::new();
 
-/// Starts a thread that blocks the host's signals.
+/// Starts a thread that blocks the application's signals.
 ///
 /// # Errors
 /// The system's error if it cannot create a thread.
@@ -35,8 +35,8 @@ pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'st
     Ok(())
 }
 
-/// Blocks until all threads have ended and the system has released them, or until `may_end` returns false or the time is
-/// over. Whoever calls this has asked them to end.
+/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or the time
+/// is over. The caller must have asked them to exit.
 pub fn wait_for_threads(limit: Duration, may_end: impl Fn() -> bool) {
     const CHECK_INTERVAL: Duration = Duration::from_micros(200);
     let began = Instant::now();
@@ -60,8 +60,8 @@ thread_local! {
     static HOST_MASK: Cell<Option<libc::sigset_t>> = const { Cell::new(None) };
 }
 
-/// Blocks the host's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered then. Costs
-/// two system calls, and none inside another one.
+/// Blocks the application's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered
+/// then. Costs two system calls, and none inside another one.
 #[derive(Debug)]
 #[must_use]
 pub struct BlockedSignals {
@@ -90,8 +90,8 @@ impl Drop for BlockedSignals {
 }
 
 /// Runs `work` with the application's signal mask, also inside a [`BlockedSignals`]. For waiting, and for calling the
-/// application's functions. The thread must hold no lock that the runtime needs. While it runs the runtime, signals stay
-/// blocked.
+/// application's functions. The thread must hold no lock that the runtime needs. While it runs the runtime, signals
+/// stay blocked.
 pub fn allow_signals<T>(work: impl FnOnce() -> T) -> T {
     struct BlockAgain;
     impl Drop for BlockAgain {
@@ -112,7 +112,7 @@ fn restore_host_mask() -> bool {
     true
 }
 
-/// Blocks the host's signals in this thread. Returns the previous mask.
+/// Blocks the application's signals in this thread. Returns the previous mask.
 pub(super) fn block_signals() -> libc::sigset_t {
     const OWN_FAULTS: [libc::c_int; 8] = [
         libc::SIGSEGV,

@@ -180,7 +180,7 @@ impl Candidacy {
     /// What [`Candidacy::changed`] returns, from now on, for one of any number of consumers. It ends after `Resigned`,
     /// and does not keep the candidacy alive.
     #[cfg(feature = "bridge")]
-    pub(crate) fn news(&self) -> impl futures_util::Stream<Item = Result<CandidacyState>> + Send + 'static + use<> {
+    pub(crate) fn states(&self) -> impl futures_util::Stream<Item = Result<CandidacyState>> + Send + 'static + use<> {
         futures_util::stream::unfold(Changes::of(&self.status), |mut changes| async {
             changes.next().await.map(|change| (change, changes))
         })

@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> b
             LogLevel::Info => tracing::info!(target: TARGET, "{message}"),
             LogLevel::Debug => tracing::debug!(target: TARGET, "{message}"),
         }
-        Ok(Log::is_heard(level))
+        Ok(Log::is_enabled(level))
     });
     written.unwrap_or(false)
 }

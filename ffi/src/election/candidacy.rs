@@ -7,7 +7,7 @@ use std::ffi::{CString, c_char, c_void};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, candidacy_news};
+use gocore_etcd_core::bridge::{ForkGuarded, candidacy_states};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
@@ -115,7 +115,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         let full = begun.key().to_owned();
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(full.as_str()).unwrap_or_default();
-        let news = candidacy_news(&begun);
+        let news = candidacy_states(&begun);
         let mut state = CandidacyState::Waiting { place: None };
         let call = move |user_data, news: Result<CandidacyState>| {
             let Some(callback) = callback else { return };

@@ -6,7 +6,7 @@ use std::ffi::c_void;
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, begun_publication_pause, checked_publication_update};
+use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
 use gocore_etcd_core::{Publication, Result};
 
 use crate::common::args::{Handle, bytes, getter, handle, limit, shared_getter};
@@ -60,7 +60,7 @@ fn updating(value: *const c_void, len: usize) -> impl Change {
 }
 
 fn pausing(is_paused: bool) -> impl Change {
-    move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(Box::pin(begun_publication_pause(held, is_paused))) }
+    move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(Box::pin(start_publication_pause(held, is_paused))) }
 }
 
 fn unpublishing(_: &'static str, held: &Arc<Publication>) -> Result<Request<()>> {

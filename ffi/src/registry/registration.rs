@@ -8,7 +8,7 @@ use std::ffi::{CString, c_char};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, begun_pause, invalid};
+use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
 use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_string, shared_getter};
@@ -217,7 +217,7 @@ fn pause(
         let registration = handle(op, "registration", registration)?;
         // A refused timeout must change nothing.
         limit(op, timeout_ms)?;
-        let paused = begun_pause(&registration.held, is_paused);
+        let paused = start_pause(&registration.held, is_paused);
         held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
 }

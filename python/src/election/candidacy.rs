@@ -79,7 +79,7 @@ pub(crate) fn election_candidacy(
 pub(crate) fn candidacy_states(py: Python<'_>, candidacy: &Candidacy) -> PyResult<EventStream> {
     let op = "election.candidacy";
     enter(py, op, || {
-        let states = bridge::candidacy_news(candidacy.0.get(op)?);
+        let states = bridge::candidacy_states(candidacy.0.get(op)?);
         Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, states, state))
     })
 }

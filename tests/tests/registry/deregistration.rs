@@ -34,7 +34,7 @@ async fn while_etcd_is_unavailable_deregistering_times_out_and_reports_that_the_
     let error = registration.deregister().await.expect_err("etcd is unavailable");
     assert!(start_time.elapsed() < Duration::from_secs(5), "{:?}", start_time.elapsed());
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
-    assert!(error.to_string().contains("the lease ends by itself"), "{error}");
+    assert!(error.to_string().contains("the lease expires"), "{error}");
     assert_eq!(registration.deregister().await.expect_err("the first result").to_string(), error.to_string());
     let etcd = server.client().await;
     eventually(SOON, "it has ended by itself", async || stored(&etcd).await.is_none().then_some(())).await;

@@ -7,7 +7,8 @@ use std::ffi::c_void;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
-use gocore_etcd_core::{ErrorKind, Leadership, Lease, Lock, LossReason, Result};
+use gocore_etcd_core::held::Losable;
+use gocore_etcd_core::{ErrorKind, LossReason, Result};
 
 use super::HeldShared;
 use crate::common::args::limit;
@@ -39,28 +40,6 @@ fn number(reason: Option<LossReason>) -> i32 {
         Some(_) => GOCORE_ETCD_LOSS_DELETED,
     }
 }
-
-/// Something that can be lost: a lock, a leadership or a lease.
-pub(crate) trait Losable: Send + Sync + 'static {
-    /// Completes when it is no longer held: with true if it was lost, with false if it was released.
-    fn loss(&self) -> impl Future<Output = bool> + Send + 'static;
-    fn loss_reason(&self) -> Option<LossReason>;
-}
-
-macro_rules! losable {
-    ($($held:ident),*) => {$(
-        impl Losable for $held {
-            fn loss(&self) -> impl Future<Output = bool> + Send + 'static {
-                self.loss()
-            }
-            fn loss_reason(&self) -> Option<LossReason> {
-                self.loss_reason()
-            }
-        }
-    )*};
-}
-
-losable!(Lock, Leadership, Lease);
 
 /// Waits until it is no longer held. If it is still held at the timeout, that is a status, not an error.
 pub(crate) fn wait_lost<T: Losable>(

@@ -5,46 +5,13 @@ use std::ffi::CString;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{ForkGuarded, failed};
-use gocore_etcd_core::{ErrorKind, Leadership, Lock, PutOptions, Result};
+use gocore_etcd_core::held::Owned;
+use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
 use super::HeldShared;
-use super::loss::Losable;
 use crate::common::args::{Handle, flag, must_be_zero};
 use crate::common::client_shared::ClientShared;
 use crate::common::request::Request;
-
-/// What has one owner at a time: a lock or a leadership.
-pub(crate) trait Owned: Losable {
-    fn key(&self) -> &str;
-    fn token(&self) -> i64;
-    fn is_held(&self) -> bool;
-    fn remaining(&self) -> std::time::Duration;
-    fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send;
-}
-
-macro_rules! owned {
-    ($($held:ident: $is_held:ident),*) => {$(
-        impl Owned for $held {
-            fn key(&self) -> &str {
-                self.key()
-            }
-            fn token(&self) -> i64 {
-                self.token()
-            }
-            fn is_held(&self) -> bool {
-                self.$is_held()
-            }
-            fn remaining(&self) -> std::time::Duration {
-                self.remaining()
-            }
-            fn put(&self, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> impl Future<Output = Result<i64>> + Send {
-                self.put_with(key, value, options)
-            }
-        }
-    )*};
-}
-
-owned!(Lock: is_held, Leadership: is_leader);
 
 /// The content of the handle of a lock or a leadership. The key and the token are copies, so that they can be read in a
 /// forked child too.

@@ -4,7 +4,7 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{begun_pause, checked_update};
+use gocore_etcd_core::bridge::{checked_update, start_pause};
 
 use crate::common::args::{handle, limit};
 use crate::common::callback::completion::begin;
@@ -96,7 +96,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
 ) -> gocore_etcd_status {
     begin("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
-        let work = begun_pause(&registration.held, true);
+        let work = start_pause(&registration.held, true);
         Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
     })
 }
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
 ) -> gocore_etcd_status {
     begin("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
-        let work = begun_pause(&registration.held, false);
+        let work = start_pause(&registration.held, false);
         Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
     })
 }
