@@ -135,6 +135,7 @@ mod documents {
         Readme "../../README.md"
         Cluster "../../docs/cluster.md"
         Configuration "../../docs/configuration.md"
+        ConfigurationManager "../../docs/configuration-manager.md"
         Deployment "../../docs/deployment.md"
         Elections "../../docs/elections.md"
         Jobs "../../docs/jobs.md"
