@@ -23,7 +23,7 @@ class _ExactName(str):
 
     __slots__ = ()
 
-    def startswith(self, prefix: Any, *bounds: Any) -> bool:  # type: ignore[override]
+    def startswith(self, prefix: Any, *bounds: Any) -> bool:
         return len(prefix) <= len("--") and super().startswith(prefix, *bounds)
 
 
