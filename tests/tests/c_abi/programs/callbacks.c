@@ -302,6 +302,34 @@ static void closed(char **argv, gocore_etcd_client *other)
     gocore_etcd_client_free(client);
 }
 
+static void on_state(void *user_data, int32_t state)
+{
+    record_call(user_data, state, 0, NULL, NULL);
+}
+
+/* Closing deregisters, so it causes an event itself. No callback begins for that one either. */
+static void closed_with_a_registration(char **argv)
+{
+    static struct record states;
+    gocore_etcd_client *client = connect_to(argv);
+    gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
+    gocore_etcd_registration *registration;
+    gocore_etcd_subscription *subscription;
+    int n;
+    instance.name = instance.id = instance.address = "closing";
+    record_init(&states);
+    EXPECT(OK, gocore_etcd_registry_register(client, &instance, NULL, 0, &registration, &err));
+    EXPECT(OK, gocore_etcd_registration_on_state(registration, on_state, &states, on_free, &subscription, &err));
+    until_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
+    EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
+    CHECK(states.freed == 1 && gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_DEREGISTERED);
+    for (n = 0; n < states.called; n++)
+        CHECK(states.calls[n].state != GOCORE_ETCD_REGISTRATION_DEREGISTERED);
+    gocore_etcd_subscription_free(subscription);
+    gocore_etcd_registration_free(registration);
+    gocore_etcd_client_free(client);
+}
+
 static void on_lock_slowly(void *user_data, gocore_etcd_status status, gocore_etcd_lock *lock, gocore_etcd_error *err)
 {
     usleep(200000);
@@ -378,6 +406,7 @@ int main(int argc, char **argv)
     cancelled_under_way(client);
     without_blocking(argv, client);
     closed(argv, client);
+    closed_with_a_registration(argv);
     closed_without_blocking(argv, client);
     client_freed_first(argv, client);
     close_and_free(client);

@@ -43,7 +43,9 @@ fn no_callback_begins_after_cancelling_has_returned() {
 /// The source always has another event, as one that has buffered many.
 #[test]
 fn no_callback_begins_once_closing_has_started() {
-    let background = Background::new(Runtime::shared("test").expect("a runtime"), CallbackExecutor::Threads);
+    let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
+    let executor = CallbackExecutor::Dispatch(queue.clone());
+    let background = Background::new(Runtime::shared("test").expect("a runtime"), executor);
     let (closing, (receives, events)) = (background.closing.clone(), mpsc::channel());
     let call = move |_, event: Result<i32>| {
         closing.cancel();
@@ -51,7 +53,10 @@ fn no_callback_begins_once_closing_has_started() {
     };
     let (source, user) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
     subscribe("test", &background, source, user, call, drop).expect("a thread");
-    assert_eq!(events.iter().collect::<Vec<_>>(), [Some(1)]);
+    for _ in 0..2 {
+        assert_eq!(queue.dispatch(1, Limit::After(Duration::from_secs(60))), 1);
+    }
+    assert_eq!([events.try_recv(), events.try_recv()], [Ok(Some(1)), Err(TryRecvError::Disconnected)]);
 }
 
 /// The handler is not dropped until the application dispatches, but the source is.
