@@ -5,13 +5,13 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock, LockOptions, LossReason};
+use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, Failure, Outcome, print_message};
 use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
-use crate::supervisor::{Held, Supervisor, Verdict};
+use crate::supervisor::{Supervisor, Verdict};
 
 /// After the timeout of a lock, how long etcd gets to show that it is available.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -118,7 +118,8 @@ impl LockArguments {
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
         let lock = supervisor.interruptible(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
-        match supervisor.run(Program { command, variables: vec![token_variable(&lock)], log: None }, &lock).await? {
+        let program = Program { command, variables: vec![token_variable(&lock)], log: None };
+        match supervisor.run_exclusive(program, &lock).await? {
             Verdict::Lost { .. } => Err(lock_lost(client, &name, &lock)),
             verdict => Ok(verdict.exit_code()),
         }
@@ -205,7 +206,7 @@ impl LeadArguments {
             };
             let variable = ("GOCORE_ETCD_LEADER_TOKEN".to_owned(), Some(leadership.token().to_string()));
             let program = Program { command: command.clone(), variables: vec![variable], log: None };
-            let verdict = supervisor.run(program, &leadership).await?;
+            let verdict = supervisor.run_exclusive(program, &leadership).await?;
             let Verdict::Lost { is_stopping } = verdict else { return Ok(verdict.exit_code()) };
             let why = format!(
                 "the leadership of {name} was lost, so the command was terminated: {}",
@@ -216,26 +217,6 @@ impl LeadArguments {
             }
             print_message(&why);
         }
-    }
-}
-
-impl Held for Lock {
-    fn remaining(&self) -> Option<Duration> {
-        Some(Lock::remaining(self))
-    }
-
-    async fn lost(&self) {
-        Lock::lost(self).await;
-    }
-}
-
-impl Held for Leadership {
-    fn remaining(&self) -> Option<Duration> {
-        Some(Leadership::remaining(self))
-    }
-
-    async fn lost(&self) {
-        Leadership::lost(self).await;
     }
 }
 

@@ -72,7 +72,7 @@ impl OnceArguments {
         let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
-        let verdict = supervisor.run(Program { command, variables, log: None }, &*run).await;
+        let verdict = supervisor.run_exclusive(Program { command, variables, log: None }, &*run).await;
         let recorded = match &verdict {
             Ok(Verdict::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
             Ok(Verdict::Exited(status)) if status.success() => run.finish().await,

@@ -12,7 +12,7 @@ use self::checks::Checks;
 use crate::failure::{Outcome, print_message};
 use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
-use crate::supervisor::{Held, Supervisor};
+use crate::supervisor::Supervisor;
 
 mod checks;
 
@@ -87,14 +87,9 @@ impl Arguments {
             registration
         };
         let program = Program { command: self.command, ..Program::default() };
-        Ok(supervisor.run(program, &registration).await?.exit_code())
-    }
-}
-
-impl Held for Registration {
-    async fn withdraw(&self) {
         // If it fails, closing the client reports that.
-        let _ = self.deregister().await;
+        let deregister = async { drop(registration.deregister().await) };
+        Ok(supervisor.run(program, deregister).await?.exit_code())
     }
 }
 

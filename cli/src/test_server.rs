@@ -146,8 +146,9 @@ async fn with_command(
     // Users, certificates and other settings are for another etcd.
     let others = variables("ETCDCTL_").map(|name| (name, None));
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
+    let program = Program { command, variables, log: None };
     let result = tokio::select! {
-        verdict = supervisor.run(Program { command, variables, log: None }, &()) => verdict.map(Verdict::exit_code),
+        verdict = supervisor.run(program, async {}) => verdict.map(Verdict::exit_code),
         end = server.wait() => Err(end.err().unwrap_or_else(|| failed("it has exited, so the command was terminated"))),
     };
     supervisor.finish().await;

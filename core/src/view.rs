@@ -146,7 +146,7 @@ impl<C: Content> Reader<C> {
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn next<T>(&self, seen: &mut Seen, read: impl Fn(&C) -> T) -> Result<T> {
-        let news = |content: &C| match content.progress() {
+        let if_unseen = |content: &C| match content.progress() {
             Progress { refusal: Some(error), refusals, .. } if *refusals != seen.refusals => {
                 seen.refusals = *refusals;
                 Some(Err(error.clone()))
@@ -157,7 +157,7 @@ impl<C: Content> Reader<C> {
             }
             _ => None,
         };
-        self.until(news).await?
+        self.until(if_unseen).await?
     }
 
     /// Waits for a content for which `find` returns a value.

@@ -8,6 +8,7 @@ use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
+use gocore_etcd_core::held::Owned;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::state::Verdict;
@@ -22,25 +23,6 @@ const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
 /// overdue one.
 const UPDATES_PER_TTL: u32 = 12;
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
-
-/// What a command runs under.
-pub(crate) trait Held {
-    /// For how long it is held without a further renewal. None if the command may outlive it.
-    fn remaining(&self) -> Option<Duration> {
-        None
-    }
-
-    /// Returns when the command must be killed.
-    async fn lost(&self) {
-        pending().await
-    }
-
-    /// Called once: before SIGINT or SIGTERM is passed on, or when the command has exited. May be cancelled.
-    async fn withdraw(&self) {}
-}
-
-/// A command that needs nothing.
-impl Held for () {}
 
 /// Runs commands, one at a time, and receives the signals of this program.
 pub(crate) struct Supervisor {
@@ -59,25 +41,43 @@ impl Supervisor {
         self.signals.interruptible(work).await
     }
 
-    /// Runs a command and returns when no process of it is left, with an error too. So `held` can be released then.
+    /// Runs a command under a lock or leadership, and kills it when that is lost. Otherwise like [`Supervisor::run`].
+    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> Outcome<Verdict> {
+        self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
+    }
+
+    /// Runs a command and returns when no process of it is left, with an error too.
+    ///
+    /// `withdraw` starts before SIGINT or SIGTERM is passed on, or when the command has exited. It may be cancelled.
     ///
     /// # Errors
     /// The command could not be started, or the guardian was killed.
     ///
     /// # Cancel safety
     /// The command keeps running until [`Supervisor::finish`].
-    pub(crate) async fn run(&mut self, program: Program, held: &impl Held) -> Outcome<Verdict> {
+    pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> Outcome<Verdict> {
+        self.supervise(program, || None, pending(), withdraw).await
+    }
+
+    /// `remaining`: how long the command may run without a further renewal, or None for no limit.
+    async fn supervise(
+        &mut self,
+        program: Program,
+        remaining: impl Fn() -> Option<Duration>,
+        loss: impl Future<Output = bool>,
+        withdraw: impl Future<Output = ()>,
+    ) -> Outcome<Verdict> {
         let Self { guardian, signals } = self;
-        guardian.start(program, held.remaining()).await?;
+        guardian.start(program, remaining()).await?;
         let mut state = State::default();
-        let mut lost = pin!(held.lost());
-        let mut withdrawal = pin!(async { timeout(WITHDRAW_TIMEOUT, held.withdraw()).await });
+        let mut lost = pin!(loss);
+        let mut withdrawal = pin!(async { timeout(WITHDRAW_TIMEOUT, withdraw).await });
         let mut update = pin!(sleep(Duration::ZERO));
         let (mut is_lost, mut is_withdrawing) = (false, false);
         loop {
             let event = tokio::select! {
                 biased;
-                () = &mut lost, if !is_lost => {
+                _ = &mut lost, if !is_lost => {
                     is_lost = true;
                     Event::Lost
                 }
@@ -91,8 +91,8 @@ impl Supervisor {
                     Progress::Exited => Event::Exited,
                     Progress::Ended(end) => Event::Ended(end),
                 },
-                () = &mut update, if !is_lost && held.remaining().is_some() => {
-                    let remaining = held.remaining().unwrap_or_default();
+                () = &mut update, if !is_lost && remaining().is_some() => {
+                    let remaining = remaining().unwrap_or_default();
                     guardian.held_for(remaining).await?;
                     update.set(sleep((remaining / UPDATES_PER_TTL).max(MIN_UPDATE_INTERVAL)));
                     continue;

@@ -106,7 +106,7 @@ impl Operation {
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> (Self, Work) {
         let deadline = limit.deadline();
-        let given_up = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
+        let abandoned = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
         let completion = Completion { op, complete: Some(complete), of: std::marker::PhantomData };
         let fired = cancel.0.clone();
         // Boxed before it becomes part of another future, which would copy it.
@@ -121,8 +121,8 @@ impl Operation {
             let result = tokio::select! {
                 biased;
                 result = work => result.unwrap_or_else(|panic| Err(caught(op, &*panic))),
-                () = fired.cancelled() => given_up(ErrorKind::Cancelled),
-                () = deadline.passed() => given_up(ErrorKind::DeadlineExceeded),
+                () = fired.cancelled() => abandoned(ErrorKind::Cancelled),
+                () = deadline.passed() => abandoned(ErrorKind::DeadlineExceeded),
             };
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {

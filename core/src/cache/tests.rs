@@ -80,7 +80,7 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     assert_eq!(
         fallback_of(&cache.range("/a/").managed()).await,
         None,
-        "the answer is forgotten, but not that there was one"
+        "the response is forgotten, but not that there was one"
     );
 }
 

@@ -16,9 +16,9 @@ fn instances_are_written_as_go_writes_them() {
     let plain = Descriptor::new("billing", "billing-1", "10.0.0.5:8080");
     assert_eq!(plain.to_value(), br#"{"id":"billing-1","name":"billing","address":"10.0.0.5:8080"}"#);
 
-    let nasty = "\u{2028}\u{2029}\u{8}\u{c}\n\r\t\"\\/\u{1}\u{1f}\u{7f} ü😀";
+    let special = "\u{2028}\u{2029}\u{8}\u{c}\n\r\t\"\\/\u{1}\u{1f}\u{7f} ü😀";
     let all = Descriptor::new("a", "a-1", "h:1?<>&")
-        .with_metadata("z", nasty)
+        .with_metadata("z", special)
         .with_metadata("Z", "")
         .with_metadata("é", "1")
         .with_metadata("<k>", "v");

@@ -205,17 +205,17 @@ impl Renewals {
     /// ended it with an error, which concerns the renewal that it was processing. If the lease of that renewal has now
     /// ended a stream twice, removes and returns it.
     pub(super) fn stream_ended(&mut self, blame: bool) -> Option<Lease> {
-        let culprit = self.in_flight.front().copied().filter(|_| blame);
+        let suspect = self.in_flight.front().copied().filter(|_| blame);
         for id in std::mem::take(&mut self.in_flight) {
             self.make_due(id);
         }
         self.last_response = None;
         self.unanswered_streams = self.unanswered_streams.saturating_add(1);
-        let entry = self.entries.get_mut(&culprit?)?;
+        let entry = self.entries.get_mut(&suspect?)?;
         entry.stream_failures = entry.stream_failures.saturating_add(1);
         // The only lease on a stream affects no other lease.
         if entry.stream_failures >= MAX_STREAM_FAILURES && self.entries.len() > 1 {
-            self.remove(culprit?)
+            self.remove(suspect?)
         } else {
             None
         }

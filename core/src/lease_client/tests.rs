@@ -18,8 +18,8 @@ fn a_ttl_is_whole_seconds_and_at_least_one() {
     ] {
         assert_eq!(Ttl::new("lock.acquire", given, default).expect("valid").seconds(), seconds, "{given:?}");
     }
-    for absurd in [Ttl::MAX + Duration::from_nanos(1), Duration::MAX] {
-        let error = Ttl::new("lock.acquire", absurd, default).expect_err("absurd");
+    for too_long in [Ttl::MAX + Duration::from_nanos(1), Duration::MAX] {
+        let error = Ttl::new("lock.acquire", too_long, default).expect_err("absurd");
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
         assert!(error.to_string().contains("ttl: "), "{error}");
     }

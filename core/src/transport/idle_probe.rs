@@ -18,9 +18,9 @@ impl Transport {
     pub(super) async fn probe_while_idle(self) {
         let mut probed_at = BootTime::now();
         loop {
-            let heard_at = self.monitor().activity().last_message().max(probed_at);
-            sleep_until(heard_at.plus(jittered(IDLE_INTERVAL))).await;
-            if self.monitor().activity().last_message() > heard_at {
+            let last_activity = self.monitor().activity().last_message().max(probed_at);
+            sleep_until(last_activity.plus(jittered(IDLE_INTERVAL))).await;
+            if self.monitor().activity().last_message() > last_activity {
                 continue;
             }
             probed_at = BootTime::now();

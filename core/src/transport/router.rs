@@ -194,7 +194,7 @@ impl<'a> RoutedRequest<'a> {
         connections: &ConnectionSet,
         token: Option<&HeaderValue>,
     ) -> Result<Response<Incoming>, BoxError> {
-        let doubt_on_drop = ProbeOnDrop(Some(endpoint), self.class);
+        let probe_on_drop = ProbeOnDrop(Some(endpoint), self.class);
         if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
             // Otherwise there would be nothing to compare the stream's first response with.
             let unary = connections.connection(TrafficClass::Unary);
@@ -206,7 +206,7 @@ impl<'a> RoutedRequest<'a> {
             true => wait_guarded(sent, connections, endpoint).await,
             false => sent.await,
         };
-        doubt_on_drop.disarm();
+        probe_on_drop.disarm();
         outcome
     }
 }

@@ -239,11 +239,11 @@ impl Task {
                         heartbeat.record_activity(now);
                     }
                     match heartbeat.tick(ids.server(), now) {
-                        Action::Wait | Action::Ask(CheckKind::PendingCreation) => {}
+                        Action::Wait | Action::Check(CheckKind::PendingCreation) => {}
                         // If the queue is full, the connection takes nothing, and no response will come.
-                        Action::Ask(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
-                        Action::Ask(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
-                        Action::Ask(CheckKind::Probe) => placement.probe(),
+                        Action::Check(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
+                        Action::Check(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
+                        Action::Check(CheckKind::Probe) => placement.probe(),
                         // A probe that was running already counts as ours.
                         Action::Unanswered(CheckKind::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
                             heartbeat.record_activity(at);

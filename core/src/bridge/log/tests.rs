@@ -28,10 +28,10 @@ fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
     tracing::trace!("levels: too verbose");
     tracing::warn!(count = 7, "levels: a warning");
     tracing::error!(target: "h2::somebody_else", "levels: not ours");
-    let worry = (LogLevel::Warn, "levels: a warning count=7".to_owned());
+    let warning = (LogLevel::Warn, "levels: a warning count=7".to_owned());
     let detail = (LogLevel::Debug, "levels: a detail key=\"/a\"".to_owned());
-    assert_eq!(taken(&loud, "levels:").0, [detail, worry.clone()]);
-    assert_eq!(taken(&calm, "levels:").0, [worry]);
+    assert_eq!(taken(&loud, "levels:").0, [detail, warning.clone()]);
+    assert_eq!(taken(&calm, "levels:").0, [warning]);
 }
 
 #[test]

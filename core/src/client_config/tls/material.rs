@@ -81,8 +81,8 @@ impl Tls {
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let connector = Renewable::connector(&self.renewable).await;
-        let shaken = connector.connect(self.server_name.clone(), stream).await;
-        let stream = shaken.map_err(|error| self.renewable.config.with_hint(error))?;
+        let handshake = connector.connect(self.server_name.clone(), stream).await;
+        let stream = handshake.map_err(|error| self.renewable.config.with_hint(error))?;
         match stream.get_ref().1.alpn_protocol() {
             Some(HTTP2) => Ok(stream),
             _ => Err("HTTP/2 was not negotiated".into()),

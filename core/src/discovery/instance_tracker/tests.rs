@@ -54,9 +54,12 @@ fn missed_changes_are_reported_in_revision_order_and_removals_last() {
         [("1", "h:1"), ("2", "h:2"), ("2", "h:9"), ("3", "h:3")].map(|(id, address)| Descriptor::new("a", id, address));
     tracker.update(events(vec![Change::put(kv("a/1", one.to_value(), 5)), Change::put(kv("a/2", two.to_value(), 5))]));
     let kvs = vec![kv("a/2", moved.to_value(), 8), kv("a/3", three.to_value(), 7), kv("a/4", "unreadable", 9)];
-    let told = tracker.update(Update::Resync(Snapshot { revision: 20, kvs }));
+    let reported = tracker.update(Update::Resync(Snapshot { revision: 20, kvs }));
     let modified = ServiceEvent { previous: Some(two), ..event(ServiceEventKind::Modified, &moved, 8) };
-    assert_eq!(told, [event(ServiceEventKind::Added, &three, 7), modified, event(ServiceEventKind::Removed, &one, 20)]);
+    assert_eq!(
+        reported,
+        [event(ServiceEventKind::Added, &three, 7), modified, event(ServiceEventKind::Removed, &one, 20)]
+    );
     assert_eq!(tracker.instances().iter().map(|instance| instance.id.as_str()).collect::<Vec<_>>(), ["2", "3"]);
 }
 
@@ -143,26 +146,26 @@ proptest! {
     fn applying_the_events_gives_the_state_of_etcd_whatever_was_missed(steps in prop::collection::vec(step(), 0..60)) {
         let (mut tracker, mut known) = (tracker(), BTreeMap::new());
         let mut store: BTreeMap<usize, (u8, i64)> = BTreeMap::new();
-        let (mut revision, mut told) = (1, 0);
-        let mut untold: Vec<Change> = Vec::new();
+        let (mut revision, mut reported) = (1, 0);
+        let mut unreported: Vec<Change> = Vec::new();
         for step in steps.into_iter().chain([Step::Tell { coalesced: true }]) {
             let updates = match step {
                 Step::Write { key, value: 0 } => {
                     if store.remove(&key).is_some() {
                         revision += 1;
                         let key = format!("/p/services/{}", KEYS[key].0).into_bytes();
-                        untold.push(Change::delete(key, revision));
+                        unreported.push(Change::delete(key, revision));
                     }
                     continue;
                 }
                 Step::Write { key, value: written } => {
                     revision += 1;
                     store.insert(key, (written, revision));
-                    untold.push(Change::put(kv(KEYS[key].0, value(key, written), revision)));
+                    unreported.push(Change::put(kv(KEYS[key].0, value(key, written), revision)));
                     continue;
                 }
                 Step::Tell { coalesced } => {
-                    let mut changes = std::mem::take(&mut untold);
+                    let mut changes = std::mem::take(&mut unreported);
                     if coalesced {
                         let newest: BTreeMap<_, _> = changes.iter().map(|c| (c.key().to_vec(), c.revision())).collect();
                         changes.retain(|change| newest[change.key()] == change.revision());
@@ -170,23 +173,23 @@ proptest! {
                     changes.into_iter().map(|change| events(vec![change])).collect()
                 }
                 Step::Resync => {
-                    untold.clear();
+                    unreported.clear();
                     let kvs = store.iter().map(|(&key, &(written, at))| kv(KEYS[key].0, value(key, written), at));
                     vec![Update::Resync(Snapshot { revision, kvs: kvs.collect() })]
                 }
                 Step::Connected(connected) => vec![Update::Connected(connected)],
             };
             for event in updates.into_iter().flat_map(|update| tracker.update(update)) {
-                prop_assert!(event.revision >= told, "in order");
-                told = event.revision;
+                prop_assert!(event.revision >= reported, "in order");
+                reported = event.revision;
                 apply(&mut known, event)?;
             }
-            if untold.is_empty() {
-                let truth = store.iter().filter(|(_, (written, _))| *written > 2);
-                let truth: Vec<_> =
-                    truth.map(|(&key, &(written, _))| Descriptor::new("a", KEYS[key].1, format!("h:{written}"))).collect();
-                prop_assert_eq!(known.values().cloned().collect::<Vec<_>>(), truth.clone());
-                prop_assert_eq!(tracker.instances().iter().map(|i| Descriptor::clone(i)).collect::<Vec<_>>(), truth);
+            if unreported.is_empty() {
+                let stored = store.iter().filter(|(_, (written, _))| *written > 2);
+                let stored: Vec<_> =
+                    stored.map(|(&key, &(written, _))| Descriptor::new("a", KEYS[key].1, format!("h:{written}"))).collect();
+                prop_assert_eq!(known.values().cloned().collect::<Vec<_>>(), stored.clone());
+                prop_assert_eq!(tracker.instances().iter().map(|i| Descriptor::clone(i)).collect::<Vec<_>>(), stored);
             }
         }
     }

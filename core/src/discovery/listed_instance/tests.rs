@@ -8,14 +8,14 @@ fn at(seconds: u64) -> BootTime {
 fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succeeds() {
     let health = Health::default();
     assert!(health.take(|| at(1)) && health.take(|| at(1)));
-    assert!(health.failed(at(100)), "it is news");
+    assert!(health.failed(at(100)), "the state has changed");
     assert!(!health.failed(at(101)), "it is not");
     assert!(!health.is_usable(|| at(120)) && !health.take(|| at(120)));
     assert!(health.is_usable(|| at(121)));
     assert!(health.take(|| at(121)), "the first");
     assert!(!health.take(|| at(121)) && !health.take(|| at(140)), "it never reports");
     assert!(health.take(|| at(141)), "so another one tries");
-    assert!(health.recovered(), "it is news");
+    assert!(health.recovered(), "the state has changed");
     assert!(!health.recovered(), "it is not");
     assert!(health.take(|| at(142)) && health.take(|| at(142)));
 }

@@ -86,8 +86,8 @@ fn each_filter_has_its_own_round_robin_position() {
     }
     let alternating = shares(40, |n| picker.with_options(&all, &options[n % 2]));
     assert_eq!(alternating.into_values().collect::<Vec<_>>(), [10; 4]);
-    let nobody = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
-    assert!(picker.with_options(&all, &nobody).is_none());
+    let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
+    assert!(picker.with_options(&all, &no_match).is_none());
     // All of the zone are avoided, so they are candidates again. Those of the other zone are not.
     all[0].health().failed(BootTime::now());
     all[1].health().failed(BootTime::now());

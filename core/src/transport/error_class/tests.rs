@@ -108,8 +108,8 @@ fn the_servers_message_decides_and_not_its_code() {
 fn what_was_never_sent_is_known_by_its_source() {
     let refused = std::io::Error::from(std::io::ErrorKind::ConnectionRefused);
     let connect = caused(ConnectError::from(BoxError::from(refused)));
-    let nobody = Status::from_error(never_sent(&[(EndpointId(0), "http://a:1: Connection refused".to_string())]));
-    for error in [connect, nobody] {
+    let unreachable = Status::from_error(never_sent(&[(EndpointId(0), "http://a:1: Connection refused".to_string())]));
+    for error in [connect, unreachable] {
         assert_eq!(class(&error).outcome, SendOutcome::NeverSent);
         assert_eq!(class(&error).action, RetryAction::Again);
         assert!(into_error("kv.put", b"/k", &error).to_string().contains("refused"));

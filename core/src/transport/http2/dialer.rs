@@ -66,7 +66,7 @@ pub(super) fn dial(target: &Arc<Target>) -> watch::Receiver<Dialled> {
 
 async fn connect(target: &Target) -> Result<(SendRequest<Bytes>, RunningConnection), BoxError> {
     let stream = target.open_stream().await?;
-    let shaken = client::Builder::new()
+    let handshake = client::Builder::new()
         .enable_push(false)
         .initial_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
@@ -76,7 +76,7 @@ async fn connect(target: &Target) -> Result<(SendRequest<Bytes>, RunningConnecti
         .reset_stream_duration(RESET_STREAM_DURATION)
         .max_local_error_reset_streams(Some(MAX_ERRORS))
         .handshake(DelayedPingAck::new(stream));
-    Ok(shaken.await?)
+    Ok(handshake.await?)
 }
 
 async fn run(

@@ -176,8 +176,8 @@ impl Target {
         let socket = tokio::time::timeout(self.common.connect_timeout, opening).await;
         let socket = socket.map_err(|_| "the attempt to connect timed out")??;
         let Some(tls) = &self.tls else { return Ok(Box::new(socket)) };
-        let shaken = tokio::time::timeout(self.common.connect_timeout, tls.handshake(socket));
-        Ok(Box::new(LateAlert::new(shaken.await.map_err(|_| "the TLS handshake was not answered")??)))
+        let handshake = tokio::time::timeout(self.common.connect_timeout, tls.handshake(socket));
+        Ok(Box::new(LateAlert::new(handshake.await.map_err(|_| "the TLS handshake was not answered")??)))
     }
 
     #[cfg(not(simulation))]

@@ -4,11 +4,11 @@ use super::Version;
 
 #[test]
 fn versions_with_known_problems_are_recognised() {
-    let troubled = [
+    let affected = [
         "3.3.27", "3.4.21", "3.4.37", "3.5.0", "3.5.2", "3.5.5", "3.5.22", "3.6.0", "3.6.4", "2.3.8", "3.4.41",
         "3.5.27", "3.6.8",
     ];
-    for text in troubled {
+    for text in affected {
         assert!(Version::parse(text).unwrap().problem().is_some(), "{text}");
     }
     for text in ["3.4.42", "3.5.28", "3.5.30", "3.6.9", "3.7.0", "3.7.3", "3.8.0-alpha.0", "4.0.0"] {

@@ -45,7 +45,7 @@ pub(super) struct Server {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Wait,
-    Ask(CheckKind),
+    Check(CheckKind),
     /// This check, which was sent at this time, has no response on the stream.
     Unanswered(CheckKind, BootTime),
 }
@@ -121,7 +121,7 @@ impl Heartbeat {
         };
         self.refusals += u32::from(check_kind == CheckKind::EmptyWatch);
         (self.asked, self.due) = (Some((check_kind, now)), now.plus(timeout));
-        Action::Ask(check_kind)
+        Action::Check(check_kind)
     }
 }
 

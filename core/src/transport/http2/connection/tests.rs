@@ -30,7 +30,7 @@ async fn a_head_and_its_message_are_written_at_once_and_the_message_ends_the_req
             assert_eq!((head.stream, message.kind, &*message.bytes), (stream, DATA, &b"put"[..]));
             assert!(message.came_along, "one write for both");
             assert_eq!(message.flags & END_STREAM, END_STREAM, "no frame of its own for the end");
-            peer.response(stream).await;
+            peer.respond(stream).await;
         }
     };
     let requests = async {
@@ -49,7 +49,7 @@ async fn requests_that_find_no_connection_wait_for_the_same() {
         let mut peer = Peer::accept(&listener).await;
         for _ in 0..3 {
             let stream = peer.next(HEADERS).await.stream;
-            peer.response(stream).await;
+            peer.respond(stream).await;
         }
         assert!(timeout(SHORT, listener.accept()).await.is_err(), "one connection for all");
     };
@@ -65,7 +65,7 @@ async fn a_closed_connection_is_reestablished_without_failing_a_request() {
         let peer = async {
             let mut peer = Peer::accept(&listener).await;
             let stream = peer.next(HEADERS).await.stream;
-            peer.response(stream).await;
+            peer.respond(stream).await;
             peer
         };
         let (peer, response) = tokio::join!(peer, send(&connection));
@@ -90,7 +90,7 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         let stream = peer.next(HEADERS).await.stream;
-        peer.response(stream).await;
+        peer.respond(stream).await;
         peer
     };
     let (mut peer, response) = tokio::join!(peer, send(&connection));
@@ -115,7 +115,7 @@ async fn a_connection_is_closed_when_its_last_handle_is_dropped() {
         async {
             let mut peer = Peer::accept(&listener).await;
             let stream = peer.next(HEADERS).await.stream;
-            peer.response(stream).await;
+            peer.respond(stream).await;
             peer
         },
         send(&connection)
@@ -172,7 +172,7 @@ async fn a_response_that_is_complete_and_kept_causes_no_pings() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.response(1).await;
+        peer.respond(1).await;
         peer
     };
     let (mut peer, response) = tokio::join!(peer, send(&connection));
@@ -193,7 +193,7 @@ async fn an_unreachable_endpoint_is_dialled_again() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.response(1).await;
+        peer.respond(1).await;
     };
     let ((), response) = tokio::join!(peer, send(&connection));
     assert_eq!(response.unwrap().status(), 200);
@@ -213,8 +213,8 @@ async fn after_goaway_accepted_streams_finish_and_the_others_count_as_unsent() {
         peer.send(GOAWAY, 0, 0, &[0, 0, 0, 1, 0, 0, 0, 0]).await;
         let mut other = Peer::accept(&listener).await;
         other.next(HEADERS).await;
-        other.response(1).await;
-        peer.response(1).await;
+        other.respond(1).await;
+        peer.respond(1).await;
     };
     let later = async {
         has_first.notified().await;

@@ -79,7 +79,7 @@ impl TestConnection {
         (head, bytes)
     }
 
-    async fn response(&mut self, ping: [u8; 8]) {
+    async fn respond(&mut self, ping: [u8; 8]) {
         self.peer.write_all(&[0, 0, 8, PING, 1, 0, 0, 0, 0]).await.unwrap();
         self.peer.write_all(&ping).await.unwrap();
     }
@@ -97,7 +97,7 @@ async fn without_a_request_there_is_no_ping() {
 async fn a_request_that_receives_data_causes_no_ping() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
-    let hearing = async {
+    let receiving = async {
         for _ in 0..20 {
             sleep(INTERVAL / 2).await;
             in_flight.mark_received();
@@ -105,7 +105,7 @@ async fn a_request_that_receives_data_causes_no_ping() {
     };
     tokio::select! {
         _ = connection.ping() => panic!("it is not silent"),
-        () = hearing => {}
+        () = receiving => {}
     }
     connection.ping().await;
 }
@@ -119,7 +119,7 @@ async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_response() {
         // Deliberately not a whole number of milliseconds.
         advance(Duration::from_micros(700)).await;
         let answered = Instant::now();
-        connection.response(ping).await;
+        connection.respond(ping).await;
         ping = connection.ping().await;
         assert!(answered.elapsed() >= INTERVAL, "etcd closes the connection at the third early ping");
     }
@@ -175,7 +175,7 @@ async fn a_process_that_was_stopped_waits_for_the_response_once_more() {
     advance(TIMEOUT + 2 * MAX_TIMER_DELAY).await;
     tokio::task::yield_now().await;
     assert!(!connection.stopped.is_finished(), "the response may be in the socket's buffer");
-    connection.response(ping).await;
+    connection.respond(ping).await;
     connection.ping().await;
     connection.stopped.await.unwrap();
 }

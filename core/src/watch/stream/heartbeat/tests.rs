@@ -21,9 +21,9 @@ fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, BootTime) {
 fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six() {
     let mut heartbeat = Heartbeat::new(at(0));
     heartbeat.answered(5, false, at(1000));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(CheckKind::Progress), at(4000)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at(4000)));
     heartbeat.answered(5, false, at(4001));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Ask(CheckKind::Progress), at(7001)));
+    assert_eq!(next(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at(7001)));
     assert_eq!(next(&mut heartbeat, ETCD), (Action::Unanswered(CheckKind::Progress, at(7001)), at(9501)));
 }
 
@@ -32,7 +32,7 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
     let mut heartbeat = Heartbeat::new(at(0));
     heartbeat.creation_sent(6);
     assert!(!heartbeat.answered(5, true, at(0)), "the refusal of a real watch");
-    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Ask(CheckKind::EmptyWatch));
+    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
     assert!(heartbeat.answered(6, true, at(3001)));
     for (server, check_kind) in [
         (ETCD, CheckKind::Progress),
@@ -41,7 +41,7 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
         (Server { is_etcd: false, ..ETCD }, CheckKind::Probe),
     ] {
         let (action, now) = next(&mut heartbeat, server);
-        assert_eq!(action, Action::Ask(check_kind));
+        assert_eq!(action, Action::Check(check_kind));
         heartbeat.record_activity(now);
     }
 }

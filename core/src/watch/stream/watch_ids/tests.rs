@@ -88,10 +88,10 @@ proptest! {
                 }
             } else {
                 // The timeout of the oldest one has passed. Its response may come after that.
-                let given_up = waiting.pop_front().expect("a creation without an answer");
-                ids.give_up(given_up);
-                ended.insert(given_up);
-                if let Some(at) = late.iter().position(|(_, ours)| *ours == given_up) {
+                let abandoned = waiting.pop_front().expect("a creation without a response");
+                ids.give_up(abandoned);
+                ended.insert(abandoned);
+                if let Some(at) = late.iter().position(|(_, ours)| *ours == abandoned) {
                     let (number, _) = late.remove(at);
                     let seen = ids.of_response(&created(number)).expect("it must be cancelled");
                     prop_assert!(!waiting.contains(&seen));

@@ -32,7 +32,7 @@ async fn a_withdrawn_message_is_not_sent() {
             let frame = peer.frame().await.unwrap();
             assert_ne!((frame.kind, frame.stream), (DATA, 1), "the message of the first request");
             if frame.kind == DATA {
-                break peer.response(frame.stream).await;
+                break peer.respond(frame.stream).await;
             }
         }
     };
@@ -133,7 +133,7 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
         let mut peer = Peer::accept(&listener).await;
         peer.send(SETTINGS, 0, 0, &MAX_STREAMS).await;
         peer.next(HEADERS).await;
-        peer.response(1).await;
+        peer.respond(1).await;
         peer
     };
     let (mut peer, response) = tokio::join!(first, send(&connection));
@@ -146,7 +146,7 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
     }
     assert_eq!(messages.each_ref().map(|message| message.take().is_some()), [false, false, true, true, true]);
     for stream in [3, 5] {
-        peer.response(stream).await;
+        peer.respond(stream).await;
     }
     let peer = async { while peer.frame().await.is_some() {} };
     let responses = tokio::select! {
@@ -168,11 +168,11 @@ async fn late_responses_to_cancelled_requests_affect_no_other_request() {
         for _ in 0..MANY {
             peer.next(DATA).await;
             was_seen.notify_one();
-            let given_up = peer.next(RESET).await.stream;
-            peer.response(given_up).await;
+            let abandoned = peer.next(RESET).await.stream;
+            peer.respond(abandoned).await;
         }
         let last = peer.next(DATA).await.stream;
-        peer.response(last).await;
+        peer.respond(last).await;
         peer
     };
     let requests = async {

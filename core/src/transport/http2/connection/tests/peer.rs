@@ -56,7 +56,7 @@ impl Peer {
     }
 
     /// Sends a response that consists only of headers with status 200.
-    pub(in crate::transport) async fn response(&mut self, stream: u32) {
+    pub(in crate::transport) async fn respond(&mut self, stream: u32) {
         self.send(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]).await;
     }
 
@@ -141,5 +141,5 @@ pub(in crate::transport) fn message(text: &'static str) -> UnsentMessage {
 }
 
 pub(in crate::transport) async fn send(connection: &Connection) -> Result<Response<Incoming>, BoxError> {
-    timeout(LONG, connection.send(head(), &message("put"))).await.expect("an answer or an error")
+    timeout(LONG, connection.send(head(), &message("put"))).await.expect("a response or an error")
 }

@@ -32,7 +32,7 @@ async fn answered(pieces: &[&[u8]], end: &[(&str, &str)]) -> Result<BytesMut, St
 async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> (Result<BytesMut, Status>, u32) {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
-    let heard = Cell::new(0);
+    let chunks = Cell::new(0);
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(DATA).await;
@@ -46,15 +46,15 @@ async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> 
         }
         peer
     };
-    let response = async { unframed(send(&connection).await.unwrap(), MAX, || heard.set(heard.get() + 1)).await };
-    (tokio::join!(response, peer).0, heard.get())
+    let response = async { unframed(send(&connection).await.unwrap(), MAX, || chunks.set(chunks.get() + 1)).await };
+    (tokio::join!(response, peer).0, chunks.get())
 }
 
 #[tokio::test]
 async fn a_response_may_arrive_in_any_chunks_and_each_counts_as_progress() {
     for pieces in [&[&[0, 0, 0, 0, 3, 1, 2, 3][..]][..], &[&[0, 0], &[0, 0, 3, 1], &[2, 3]]] {
-        let (response, heard) = answered_under(&[STATUS_200], pieces, OK).await;
-        assert_eq!((&response.unwrap()[..], heard), (&[1, 2, 3][..], pieces.len() as u32 + 1), "and the end");
+        let (response, chunks) = answered_under(&[STATUS_200], pieces, OK).await;
+        assert_eq!((&response.unwrap()[..], chunks), (&[1, 2, 3][..], pieces.len() as u32 + 1), "and the end");
     }
     assert!(answered(&[&[0; 5]], OK).await.unwrap().is_empty());
 }
