@@ -24,7 +24,7 @@ async fn work(worker: Worker, periods: Periods) {
     let Worker { client, name, ttl, .. } = &worker;
     let skew = if random::happens(0.3) { random::millis(1..5000) } else { Duration::ZERO };
     let now = || (SystemTime::now() + skew).duration_since(UNIX_EPOCH).expect("after 1970").as_millis() as u64;
-    while worker.goes_on() {
+    while worker.is_running() {
         // All wake up at nearly the same time, as with cron.
         sleep(Duration::from_millis(PERIOD - now() % PERIOD) + random::millis(1..50)).await;
         let (job, retry) = if random::happens(0.7) { ("a", false) } else { ("b", true) };

@@ -16,7 +16,7 @@ pub(super) async fn run(world: World) {
 }
 
 async fn work(worker: Worker, limit: usize) {
-    while worker.goes_on() {
+    while worker.is_running() {
         let key = if random::happens(0.5) { "a" } else { "b" };
         let (options, sharing) = match key {
             _ if random::happens(0.2) => (LockOptions::new(), Sharing::Exclusive),

@@ -70,7 +70,7 @@ pub(super) async fn serve(
         for id in cancelled {
             watches.remove(&id);
             let compact_revision = member.cluster.store(Store::compacted);
-            let reason = rpc_error::COMPACTED.text.to_owned();
+            let reason = rpc_error::COMPACTED.message.to_owned();
             let mut end = PbWatchResponse { canceled: true, compact_revision, ..member.response(id, 0) };
             end.cancel_reason = reason;
             responses.send(&end)?;
