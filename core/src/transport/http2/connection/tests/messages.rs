@@ -161,7 +161,8 @@ async fn late_responses_to_cancelled_requests_affect_no_other_request() {
     // More than h2 tolerates by default before it treats them as an attack.
     const MANY: usize = 1_500;
     let (listener, address) = listener().await;
-    let connection = connection(&address, |config| config);
+    // The peer acknowledges no ping, and on a busy machine this test outlasts the default interval.
+    let connection = connection(&address, |config| config.keep_alive(100 * LONG, LONG));
     let was_seen = tokio::sync::Notify::new();
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
