@@ -191,13 +191,13 @@ impl CachedRange {
         Self(self.0.clone().map(|handle| Handle { is_managed: false, ..handle }))
     }
 
-    /// Whether states are kept at all.
+    /// Whether the client has a cache directory.
     pub(crate) fn is_used(&self) -> bool {
         self.0.is_some()
     }
 
-    /// Remembers a response of etcd, unless a newer one is known. From now on, this client starts nothing with an older
-    /// state.
+    /// Remembers a response of etcd, unless a newer one is known. From now on, no load, watch or view of this client
+    /// starts with an older state.
     pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
@@ -221,7 +221,7 @@ impl CachedRange {
         }
     }
 
-    /// The state that was kept last was still the newest `age` ago. Call this when a watch loses its connection or
+    /// Records that the last stored state was still current `age` ago. Call this when a watch loses its connection or
     /// ends.
     pub(crate) fn confirm(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };

@@ -118,7 +118,7 @@ impl State {
         Some(pause)
     }
 
-    /// Ends a piece of work. Returns how many others may begin.
+    /// Records that a request is no longer in flight. Returns how many others may start.
     fn left(&mut self) -> u32 {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.limit.saturating_sub(self.in_flight)

@@ -4,15 +4,15 @@
 //! with the lowest create revision is the owner. This is the algorithm of etcd's `client/v3/concurrency`, with these
 //! additions for safety:
 //!
-//! - A contender enters with one transaction, which is guarded by the session's record, puts the contender's key and
-//!   reads the newest key before it.
-//! - A waiting contender watches one key, that of the contender directly before it, until that generation is gone. Then
-//!   a read-only transaction confirms that its own key still exists and that no earlier contender is left. No contender
-//!   becomes the owner without this check. A serializable read from the member that sent the delete event is enough to
-//!   confirm the turn. If it does not confirm it, a linearizable read decides.
+//! - A contender enters with one transaction, which compares the mod revision of the session's record (the fence), puts
+//!   the contender's key and reads the newest key before it.
+//! - A waiting contender watches one key, that of the contender directly before it, until that key is deleted or
+//!   created again. Then a read-only transaction confirms that its own key still exists and that no earlier contender
+//!   is left. No contender becomes the owner without this check. A serializable read from the member that sent the
+//!   delete event is enough to confirm the turn. If it does not confirm it, a linearizable read decides.
 //! - An entry in the queue is an RAII guard. If it is dropped at any await, its key is deleted in the background. If a
-//!   response was lost, the fence is raised first ([`crate::session`]), so that no earlier request can put the key
-//!   again.
+//!   response was lost, the session's record is first written again, which raises the fence ([`crate::session`]), so
+//!   that no earlier request can put the key again.
 //!
 //! A contender of a lock may share it with others (`mode.rs`). Its key then has a marker. A reader waits for the newest
 //! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an
@@ -115,8 +115,8 @@ impl ContenderQueue {
         }
     }
 
-    /// The current owner's key and value, whichever client wrote it. 1 request; more only if there are keys of longer
-    /// names.
+    /// The current owner's key and value, whichever client wrote it. 1 request; more only if the prefix also has keys
+    /// of nested names (`jobs/1` below `jobs`).
     pub(crate) async fn owner(&self, op: &'static str, key: &str, deadline: Deadline) -> Result<Option<KeyValue>> {
         let kv_client = self.kv_client.clone().named(op).until(deadline);
         loop {
@@ -128,6 +128,7 @@ impl ContenderQueue {
         }
     }
 
+    /// One attempt of `try_acquire`: enters the queue only if a read shows no contender to wait for.
     async fn queue_if_free(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         let queue = format!("{}/", request.key);
         let kv_client = self.kv_client.clone().named(request.op).until(request.deadline);
@@ -144,7 +145,7 @@ impl ContenderQueue {
             return Owner::new(entry, request, revision).map(Some);
         }
         // Another contender was faster. Wait for the delete, so that no key is left behind when this returns "not
-        // acquired". If the delete is sent twice, a late copy deletes this generation or nothing.
+        // acquired". If the delete is sent twice, a late copy cannot delete a later key of the same name.
         entry.leave(&kv_client, CallKind::Repeatable).await.map_err(|error| error.or_key(request.key))?;
         Ok(None)
     }

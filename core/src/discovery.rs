@@ -168,8 +168,8 @@ impl Client {
     }
 }
 
-/// The range of a service's entries, which includes those of longer names. With an empty name, the entries of all
-/// services.
+/// The range of a service's entries, which includes those of nested names (`shop/cart` below `shop`). With an empty
+/// name, the entries of all services.
 fn entries(client: &Client, name: &str) -> Range {
     Range::prefix(client.keyspace().service(name, "") + "/")
 }

@@ -62,7 +62,7 @@ impl Client {
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// The call waits indefinitely for other leaders; each single request has the client's request timeout. Candidates
-    /// of one client compete like candidates on different machines. It costs as much as [`Client::lock`].
+    /// of one client compete like candidates on different machines. It sends as many requests as [`Client::lock`].
     ///
     /// # Errors
     /// - InvalidArgument: `key`, `identity` or `ttl` is invalid. Nothing was sent.

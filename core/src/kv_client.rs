@@ -172,7 +172,7 @@ impl KvClient {
     }
 
     /// Reads a range of any size, page by page, all at the same revision: that of the range if it has one, otherwise
-    /// that of the first page. Returns what was read.
+    /// that of the first page. Returns that revision and the cluster's id.
     ///
     /// Calls `take` with each page while etcd prepares the next one.
     pub(crate) async fn for_each_page(
@@ -181,7 +181,7 @@ impl KvClient {
         mut take: impl FnMut(Vec<KeyValue>),
     ) -> Result<Position> {
         let (mut page, cluster) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
-        // With a revision, the header of the response contains the store's current one instead.
+        // The header of a response has the store's current revision, even if the range names an older one.
         let revision = if range.revision() == 0 { page.revision } else { range.revision() };
         let malformed = |_| self.malformed("a page of another range");
         while let Some(next) = range.next_page(&page).map_err(malformed)? {

@@ -78,6 +78,7 @@ pub struct Lease {
 }
 
 impl Lease {
+    /// The task that revokes the lease once it is released, dropped or lost, or the client closes.
     fn revoke_on_release(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         let (lease, end, ended) = (self.lease.clone(), self.end.clone(), self.ended.clone());
         let (leases, tasks) = (self.client.lease_client().clone(), self.client.tasks().clone());

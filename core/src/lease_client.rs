@@ -92,8 +92,9 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
-    /// Whether the lease is lost at its local deadline. An instance may stay too long without harm, so its lease is
-    /// lost only when the server says so. After an outage, one renewal then shows whether it must be registered again.
+    /// Whether the lease is lost at its local deadline. It does no harm if an instance stays registered too long, so
+    /// its lease is lost only when the server says so. After an outage, one renewal then shows whether it must be
+    /// registered again.
     fn ends_at_deadline(self) -> bool {
         self != Purpose::Registration
     }
@@ -291,7 +292,7 @@ impl Lease {
         // The reason is set first, because a task that sees the loss may ask for the reason.
         let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
         self.0.held_until.store(0, Ordering::Release);
-        // A task that waits for both then sees the loss first.
+        // In this order, a task that waits for both `lost` and `freshness` sees the loss first.
         self.0.lost.cancel();
         self.0.freshness.notify_waiters();
         if is_first {

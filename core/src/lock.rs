@@ -69,6 +69,7 @@ struct LockRequest {
 }
 
 impl LockRequest {
+    /// The request for the contender queue, with this deadline.
     fn until(&self, deadline: Deadline) -> AcquireRequest<'_> {
         let Self { op, key, ttl, mode, value } = self;
         AcquireRequest { op, kind: Kind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, places: None }
@@ -121,8 +122,9 @@ impl Client {
     /// All contenders of a lock are in one queue. No contender overtakes an exclusive one, so writers do not starve.
     /// For the same reason, a holder that requests the lock a second time may deadlock.
     ///
-    /// It costs as much as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and a release
-    /// wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one reads it.
+    /// It sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and
+    /// a release wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one
+    /// reads it.
     ///
     /// # Errors
     /// Same as for [`Client::lock`]. InvalidArgument if the limit is 0.
@@ -234,8 +236,8 @@ impl Lock {
     /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
     /// backup. Pass it to systems that can refuse a lower one.
     ///
-    /// Holders of a shared lock have different tokens, in order of arrival, and all of them are valid. Each is higher
-    /// than the token of every earlier exclusive owner, and lower than that of every later one.
+    /// Holders of a shared lock have different fencing tokens, in order of arrival, and all of them are valid. Each is
+    /// higher than the token of every earlier exclusive owner, and lower than that of every later one.
     pub fn token(&self) -> i64 {
         self.owner.token()
     }
@@ -294,7 +296,7 @@ impl Lock {
     /// # Errors
     /// Lost when the lock is not held, according to this client or to etcd. Nothing was written then, unless
     /// [`maybe_applied`](crate::Error::maybe_applied) is set: the lock was lost while the response was awaited.
-    /// Otherwise those of a put.
+    /// Otherwise the errors of a put.
     ///
     /// # Cancel safety
     /// When the future is dropped, the write may or may not be applied.

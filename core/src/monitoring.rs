@@ -63,7 +63,8 @@ impl Monitor {
     }
 }
 
-/// A span for an operation that may consist of several requests. `key` is without the part of a contender.
+/// A span for an operation that may consist of several requests. For a lock or election, `key` omits the contender's
+/// segment.
 pub(crate) fn operation_span(op: &'static str, key: &str) -> Span {
     tracing::debug_span!("etcd_operation", op, key = printable(key.as_bytes()))
 }

@@ -62,8 +62,8 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has
-    /// confirmed that it could be. `timeout`: None for the client's request timeout. Returns at once if the plan says
-    /// `background`.
+    /// confirmed that it could be written. `timeout`: None for the client's request timeout. Returns at once if the
+    /// plan says `background`.
     ///
     /// # Errors
     /// After an error, the publisher has ended.
@@ -74,7 +74,7 @@ impl Publisher {
         let shared = &self.shared;
         let timeout = timeout.unwrap_or(shared.kv_client.request_timeout());
         let deadline = Deadline::after(timeout);
-        // A slow check leaves half of the time to etcd.
+        // Wait at most half of the timeout for the health check, so that the rest is left for etcd.
         let checked = shared.until(|status| (!status.awaits_check() || status.has_ended()).then_some(()));
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_check());
@@ -154,7 +154,7 @@ impl Publisher {
 
     fn end(&self) {
         self.shared.change(|status| {
-            // With the status locked, so that the task cannot leave the list before it is in it.
+            // With the status locked, so that the task cannot remove its entry from `removals` before it is added.
             if !std::mem::replace(&mut status.is_ended, true) && status.removed.is_none() {
                 self.removals.add(&self.shared);
             }

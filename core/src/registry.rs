@@ -203,7 +203,7 @@ fn start(client: Client, plan: Plan, check: Option<HealthCheck>) -> Publication 
 /// Dropping it deregisters in the background. A program that exits right afterwards must close its client first.
 pub struct Registration(Publication);
 
-/// What was written from a descriptor can always be read.
+/// Parses a value that was encoded from a descriptor, so this cannot fail.
 fn parse_descriptor(value: &[u8]) -> Descriptor {
     Descriptor::from_value(value).unwrap_or_default()
 }
@@ -216,7 +216,7 @@ impl Registration {
 
     /// The full key of the instance, `{prefix}/services/{name}/{id}`.
     pub fn key(&self) -> &str {
-        // It was made from strings.
+        // The key was built from strings, so it is valid UTF-8.
         str::from_utf8(self.0.key()).unwrap_or_default()
     }
 

@@ -2,14 +2,15 @@
 //! it.
 //!
 //! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock. Its
-//! mod revision also serves as a fence: every transaction with which a contender enters a queue requires the revision
-//! that we know. When the response to such a transaction was lost, the record is put again. After that, no older
-//! transaction of this session can succeed, so the next read shows its final outcome. (Otherwise a request that is
-//! stuck in a frozen member could be applied much later.)
+//! mod revision also serves as a fence: every transaction with which a contender enters a queue requires the mod
+//! revision that we know. When the response to such a transaction was lost, the record is put again, which is called
+//! raising the fence. After that, no older transaction of this session can succeed, so reading the contender's key
+//! shows for certain whether the transaction was applied. (Otherwise a request that is stuck in a frozen member could
+//! be applied much later.)
 //!
-//! The state of a session is derived from clocks. It is Held; Suspect when a renewal is overdue, and then a new
-//! contender starts a new session; and Lost at the local deadline. If the lease ends earlier in etcd, the session is
-//! Lost within milliseconds, because the record is watched.
+//! The state of a session is derived from clocks. It is Held while renewals are confirmed in time. It is Suspect when a
+//! renewal is overdue; a new contender then starts a new session. It is Lost at the local deadline. If the lease ends
+//! earlier in etcd, the session is Lost within milliseconds, because the record is watched.
 //!
 //! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, and `deletion.rs` deletes
 //! these, also those that a restore from a backup has recreated.
@@ -46,6 +47,7 @@ pub(crate) use self::sessions::Sessions;
 #[derive(Debug)]
 struct State {
     lease: Lease,
+    /// The key of the session's record in etcd.
     record: String,
     value: Vec<u8>,
     /// The fence: the last known mod revision of the record.
@@ -53,7 +55,7 @@ struct State {
     /// Notified when the watch of the record has reconnected.
     reconnected: Notify,
     names: Arc<Names>,
-    /// The number of users, or [`RETIRED`] once the session accepts no more.
+    /// The number of contenders that use the session, or [`RETIRED`] once the session accepts no more.
     users: watch::Sender<usize>,
     kv_client: KvClient,
 }
@@ -124,11 +126,12 @@ impl State {
     }
 }
 
-/// One user's reference to a session. Dropping it leaves the session.
+/// One contender's reference to a session. Dropping it leaves the session.
 #[derive(Debug)]
 pub(crate) struct Session(Arc<State>);
 
 impl Session {
+    /// None if the session is lost or retired, or, with `only_fresh`, if a renewal is overdue.
     fn join(state: Arc<State>, only_fresh: bool) -> Option<Self> {
         if !state.lease.is_held() || (only_fresh && !state.lease.is_fresh()) {
             return None;
@@ -165,7 +168,7 @@ impl Session {
     /// Raises the fence. After that, no older transaction of this session can be applied.
     ///
     /// # Errors
-    /// Those of a put. `NotFound` means that the lease is gone.
+    /// The errors of a put. `NotFound` means that the lease is gone.
     pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
         let kv_client = self.0.kv_client.clone().for_cleanup().until(deadline);
         let revision = put_record(&kv_client, &self.0.record, self.0.value.clone(), self.0.lease.id()).await?;

@@ -19,7 +19,8 @@ pub(crate) use tokio::runtime::Handle;
 /// How many writes of background tasks are in flight if a caller waits for them. etcd handles many together faster.
 const MAX_AWAITED: u32 = 256;
 
-/// The same for writes for which no caller waits. Eight clients together still leave room for the requests of others.
+/// The same for writes for which no caller waits. It is low, so that etcd still has room for other requests if eight
+/// clients recover at once.
 const MAX_RECOVERIES: u32 = 32;
 
 /// How many contenders of a client enter their queues at the same time. If a slow etcd got more, it would answer them

@@ -193,7 +193,8 @@ impl Backoff {
     }
 }
 
-/// The wall-clock time. It can be set back, so it only measures the age of files.
+/// The wall-clock time. It can be set back, so it is used for the age of files and the due times of jobs, never for
+/// leases.
 pub(crate) fn wall_clock() -> SystemTime {
     SystemTime::now()
 }

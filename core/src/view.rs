@@ -113,7 +113,7 @@ pub(crate) struct Seen {
 }
 
 impl<C: Content> Reader<C> {
-    /// The task waits while the result is held.
+    /// Borrows the content. The view's task cannot update it until the result is dropped.
     pub(crate) fn content(&self) -> watch::Ref<'_, C> {
         self.content.borrow()
     }

@@ -40,7 +40,8 @@ mod stream;
 mod subscription;
 mod target;
 
-/// The maximum number of watches on one stream. A hash table for one more would be twice as large.
+/// The maximum number of watches on one stream. 896 is 7/8 of 1,024: with one more entry, the hash table would double
+/// in size.
 const WATCHES_PER_STREAM: usize = 896;
 
 /// How long to wait before watching a key of our own. Many keys are deleted earlier, and then need no watch.

@@ -11,8 +11,8 @@ use crate::time::Deadline;
 
 /// How long to wait for etcd.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
-/// The wait if another request of this client has already been unanswered for that long. A program that starts one
-/// thing after the other must not wait each time.
+/// The wait if another request of this client has already been unanswered for that long. A program that starts several
+/// loads or views in sequence must not wait the full time for each.
 const LATER_WAIT: Duration = Duration::from_millis(100);
 
 /// A last known state.
@@ -35,7 +35,7 @@ pub(crate) struct CacheFallback {
     /// None if there is no cache, and after a response.
     range: Option<Handle>,
     was_read: bool,
-    /// Both must have passed.
+    /// The cache is used once both deadlines have passed: that of `FIRST_WAIT` and that of `LATER_WAIT`.
     due: [Deadline; 2],
     reading: Reading<Result<Option<Cached>, String>>,
 }
@@ -57,8 +57,8 @@ impl CacheFallback {
         }
     }
 
-    /// Waits until etcd's response is overdue, and returns the last known state. Does not return if there is none, and
-    /// not a second time.
+    /// Waits until etcd's response is overdue, and returns the last known state. Never returns if there is none, or if
+    /// it was already returned.
     ///
     /// # Cancel safety
     /// Safe.
@@ -131,8 +131,8 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// A manager starts with a response that it has never seen if that is newer than what it has accepted. If it refuses
-/// that one, it asks for [`last_accepted`].
+/// Reads the handle's file. For a configuration manager, returns etcd's last response instead if that is newer than
+/// what the manager has accepted. If the manager refuses it, it falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     let own = read(handle.writer());
     let unseen = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();

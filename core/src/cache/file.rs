@@ -124,7 +124,7 @@ impl CacheFile {
                 return Err(io::Error::other("it is not a file"));
             }
             let mut content = Vec::new();
-            // One byte too many is not decoded either.
+            // The read is bounded. A file that is cut off here fails to decode.
             File::open(self.path())?.take(MAX_BYTES as u64 + 1).read_to_end(&mut content)?;
             Ok((content, wall_clock_since(about.modified()?)))
         };

@@ -4,9 +4,9 @@ use prost::Message;
 
 use crate::kv_client::{KeyValue, Snapshot};
 
-/// The prefix of the file in every version.
+/// The first bytes of the file in every version of the format.
 const NAME: &[u8] = b"gocore_etcd cache ";
-/// The prefix of the file in this version.
+/// The first line of the file in this version of the format.
 const VERSION: &[u8] = b"gocore_etcd cache 1\n";
 
 /// The maximum size of a file. A larger state is not kept.

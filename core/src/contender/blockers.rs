@@ -28,7 +28,8 @@ impl<'a> BlockerWatches<'a> {
         Self { watches, queue, mine, open: Vec::new() }
     }
 
-    /// Waits until it is worth reading the queue again. `blockers` is not empty, and was read at the revision `seen`.
+    /// Waits until a blocker may have left, so that the queue must be read again. `blockers` is not empty, and was read
+    /// at the revision `seen`.
     pub(super) async fn wait(&mut self, blockers: Vec<KeyValue>, seen: i64) {
         if blockers.len() > MAX_WATCHED_KEYS {
             self.open.clear();
@@ -48,7 +49,7 @@ impl<'a> BlockerWatches<'a> {
         drop(self.open.swap_remove(gone));
     }
 
-    /// Counts the predecessors with a watch of the queue. 1 request for its snapshot.
+    /// Watches the whole queue until fewer than `limit` predecessors are left. 1 request for its snapshot.
     async fn fewer_predecessors_than(&mut self, limit: usize) {
         let mut watch = self.watches.snapshot_and_watch(Range::prefix(self.queue));
         let (queue, mine) = (self.queue, self.mine);
@@ -63,7 +64,7 @@ impl<'a> BlockerWatches<'a> {
                 }
                 Update::Events { changes, .. } => {
                     for change in changes {
-                        // A coalesced put of a new generation hides the delete of the old one.
+                        // A put with another create revision means that the key was deleted: coalescing hid that.
                         let created = predecessors.get(change.key());
                         if !matches!(&change, Change::Put { kv, .. } if created == Some(&kv.create_revision)) {
                             predecessors.remove(change.key());

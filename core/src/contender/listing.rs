@@ -39,7 +39,7 @@ pub struct Contender {
     pub limit: Option<u32>,
     /// The identity of a candidate. Empty for locks. Bytes that are not UTF-8 are replaced.
     pub identity: String,
-    /// The fencing token that it has, or will have once it holds.
+    /// The fencing token that it has, or will have once it holds the lock or leads.
     pub token: i64,
     /// The id of its lease.
     pub lease: i64,
@@ -115,7 +115,8 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
     contenders
 }
 
-/// The processes behind these leases. Records that are missing, malformed or not permitted are omitted.
+/// The processes that own these leases, from their session records. Records that are missing, malformed or not
+/// permitted are omitted.
 async fn processes(kv_client: &KvClient, keyspace: &Keyspace, leases: BTreeSet<i64>) -> Result<HashMap<i64, Process>> {
     let mut processes = HashMap::new();
     for leases in Vec::from_iter(leases).chunks(RECORDS_PER_REQUEST) {

@@ -12,7 +12,7 @@ use crate::kv_client::{KeyValue, Order, Range};
 /// How a contender shares the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Not at all: a plain lock, a writer or a candidate. It waits for every predecessor.
+    /// It does not share: a plain lock, a writer or a candidate. It waits for every predecessor.
     Exclusive,
     /// A reader. It waits for exclusive predecessors.
     Shared,
@@ -49,7 +49,7 @@ impl Mode {
         }
     }
 
-    /// The key prefix of such contenders.
+    /// The key prefix of the contenders with this mode.
     pub(super) fn key_prefix(self, queue: &str) -> String {
         match self {
             Self::Exclusive => queue.to_owned(),
@@ -57,8 +57,9 @@ impl Mode {
         }
     }
 
-    /// Reads whose results are enough for [`Mode::blockers`], unless they contain keys of longer names. They select
-    /// keys that were created at or before `until`; 0 selects all.
+    /// The range reads that find the predecessors for [`Mode::blockers`]. Their results are enough unless they contain
+    /// keys of nested names (`jobs/1` below `jobs`). They select keys that were created at or before `until`; 0 selects
+    /// all.
     pub(super) fn reads(self, queue: &str, until: i64) -> Vec<Range> {
         let newest =
             |range: Range, count| range.order(Order::NewestCreated).created_until(until).limit(count).keys_only();
@@ -91,8 +92,8 @@ impl Mode {
         }
     }
 
-    /// Whether such a contender holds the lock at this position (0 is the first), with or without an exclusive
-    /// predecessor.
+    /// Whether a contender with this mode holds the lock at this position (0 is the first), with or without an
+    /// exclusive predecessor.
     pub(super) fn holds_at(self, place: usize, follows_exclusive: bool) -> bool {
         match self {
             Self::Exclusive => place == 0,
@@ -102,6 +103,7 @@ impl Mode {
     }
 }
 
+/// Whether the last segment of a key has the marker of a shared contender.
 fn is_marked(segment: &[u8]) -> bool {
     segment.starts_with(SHARED_MARK.as_bytes())
 }

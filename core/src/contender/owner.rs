@@ -1,4 +1,4 @@
-//! The owner of a lock or leadership: whether it still holds, and how it releases.
+//! The owner of a lock or leadership: whether it still holds it, and how it is released.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,6 +22,7 @@ mod writes;
 /// The owner of a lock or leadership.
 pub(crate) struct Owner {
     key: String,
+    /// The owner's own key in the queue.
     contender: String,
     revision: i64,
     state: Arc<OwnershipState>,
@@ -190,6 +191,7 @@ impl Owner {
         Guard(Compare::create_revision(self.contender.as_str(), Cmp::Equal, self.revision))
     }
 
+    /// The error for an operation after the ownership has ended, with the reason.
     pub(crate) fn lost(&self, op: &'static str) -> Error {
         if self.lease.why_lost() == Some(CLOSED) {
             return Error::closed(op).with_key(&self.key);
@@ -292,6 +294,7 @@ impl Owner {
         }
     }
 
+    /// The error for a release that has not finished by the deadline.
     fn not_yet(&self, op: &'static str) -> Error {
         let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.key).with_maybe_applied(true);
         error.with_detail("it is still being released")

@@ -21,8 +21,8 @@ pub(super) async fn first(kv_client: &KvClient, queue: &str) -> Result<Option<Ke
     }
 }
 
-/// The number of keys that existed before the one that was put at `revision`. Includes keys of longer names, which are
-/// not contenders.
+/// The number of keys that existed before the one that was put at `revision`. Includes keys of nested names (`jobs/1`
+/// below `jobs`), which are not contenders.
 pub(super) async fn count_before(kv_client: &KvClient, queue: &str, revision: i64) -> Result<u64> {
     let all = kv_client.list(Range::prefix(queue).at_revision(revision).count_only()).await?;
     Ok(all.count.saturating_sub(1))
@@ -41,7 +41,7 @@ pub(super) async fn is_taken(kv_client: &KvClient, queue: &str, mode: Mode) -> R
 }
 
 /// [`Mode::blockers`] for the contender whose key was created at `mine`. `found` is the result of [`Mode::reads`] at
-/// `revision` (0 is the current one). If that contains a key of a longer name, this reads the whole queue.
+/// `revision` (0 is the current one). If that contains a key of a nested name, this reads the whole queue.
 pub(super) async fn blockers(
     kv_client: &KvClient,
     queue: &str,

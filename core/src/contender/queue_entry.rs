@@ -29,7 +29,7 @@ pub(super) struct QueueEntry {
 pub(super) struct Entered {
     /// The create revision of the key.
     pub(super) revision: i64,
-    /// The result of the mode's reads when our key was put. None if the queue must still be read.
+    /// The result of `Mode::reads` when our key was put. None if the queue must still be read.
     before: Option<Vec<KeyValue>>,
 }
 
@@ -43,7 +43,7 @@ impl QueueEntry {
         Self { contenders, queue, key, presence: Presence::Absent, held, gone }
     }
 
-    /// Cancelled once the entry was left or withdrawn: its key is gone, or its lease, which deletes the key.
+    /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.
     pub(super) fn gone(&self) -> CancellationToken {
         self.gone.clone()
     }
@@ -54,7 +54,7 @@ impl QueueEntry {
         self.held.as_ref().map(|(session, _)| session).ok_or_else(missing)
     }
 
-    /// Deletes our key if it is still the same generation. Returns whether it existed. With `Repeatable`, the request
+    /// Deletes our key unless it was created again since. Returns whether it existed. With `Repeatable`, the request
     /// may be sent twice, and false may mean that the first copy has deleted the key.
     pub(super) async fn leave(&mut self, kv_client: &KvClient, kind: CallKind) -> Result<bool> {
         let Presence::At(revision) = self.presence else { return Ok(false) };

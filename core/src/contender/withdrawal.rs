@@ -68,8 +68,8 @@ impl Drop for Withdrawal {
     }
 }
 
-/// Deletes a contender's key. Retries, also while etcd cannot be reached, until the key is gone or the lease, which
-/// deletes the key, has ended.
+/// Deletes a contender's key. Retries, also while etcd cannot be reached, until the key is gone or its lease has ended,
+/// which also deletes it.
 pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str, presence: Presence) {
     let lease = session.lease();
     let mut unsettled_at = BootTime::now().plus(lease.ttl());
@@ -128,6 +128,6 @@ async fn try_withdraw(
             return raised.map_err(|error| WithdrawError { error, is_absent: true });
         }
     };
-    // If this request is sent twice, a late copy deletes this generation of the key or nothing.
+    // If this request is sent twice, a late copy cannot delete a later key of the same name.
     Ok(kv_client.commit(delete_created_until(key, created), CallKind::Repeatable).await.map(drop)?)
 }

@@ -21,11 +21,11 @@ type Instances = [Arc<ListedInstance>];
 pub(super) struct Candidates {
     /// The preferred instances, and the others.
     tiers: [Group; 2],
-    /// Both together and without weights, for when all are avoided.
+    /// Both tiers together, without weights. Used when all instances are avoided after failures.
     all: Group,
 }
 
-/// Instances that share calls.
+/// Instances among which calls are distributed.
 #[derive(Debug)]
 struct Group {
     positions: Vec<usize>,
@@ -147,7 +147,7 @@ fn draw(key: &str, id: &str) -> f64 {
     unit(hasher.finish()).max(f64::MIN_POSITIVE)
 }
 
-/// From 0 to below 1.
+/// Maps a number to the interval [0, 1), using its upper 53 bits, the precision of an `f64`.
 fn unit(number: u64) -> f64 {
     (number >> 11) as f64 / (1_u64 << 53) as f64
 }

@@ -84,7 +84,7 @@ impl<'a> PickOptions<'a> {
         Candidates::new(instances, accepts, |instance| has_all(instance, &self.prefer), self.weighted)
     }
 
-    /// The same for options that have the same candidates. None with a filter, whose results may change.
+    /// A key that is equal for options that select the same candidates. None with a filter, whose results may change.
     fn cache_key(&self) -> Option<Vec<u8>> {
         if self.filter.is_some() {
             return None;

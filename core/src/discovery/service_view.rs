@@ -185,7 +185,7 @@ impl ServiceView {
     /// The key of the service, which errors contain.
     #[cfg(feature = "bridge")]
     pub(crate) fn key(&self) -> &str {
-        // It was made from strings.
+        // The key was built from strings, so it is valid UTF-8.
         str::from_utf8(self.0.reader.key()).unwrap_or_default()
     }
 }

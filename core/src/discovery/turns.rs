@@ -45,7 +45,7 @@ impl Turns {
             let next = last.entry(set.wrapping_add(address(self)));
             *next.and_modify(|turn| *turn = turn.wrapping_add(1)).or_insert_with(begin)
         });
-        // Only in a thread that is exiting.
+        // The thread-local is unavailable only in a thread that is exiting.
         next.unwrap_or_else(|_| begin())
     }
 }
@@ -58,7 +58,7 @@ fn address<T>(of: &T) -> u64 {
 /// filters could get the same instance of each every time.
 pub(super) fn number_of<'a>(candidates: impl Iterator<Item = &'a ListedInstance>) -> u64 {
     candidates.fold(0, |set: u64, instance| {
-        // The shift makes sets differ whose addresses have the same sum.
+        // Without the shift, two sets whose memory addresses have the same sum would get the same number.
         let mixed = address(&**instance.health()).wrapping_mul(GOLDEN_RATIO);
         set.wrapping_add(mixed ^ (mixed >> 32))
     })

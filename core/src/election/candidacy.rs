@@ -1,4 +1,4 @@
-//! Campaigning in the background, for services that serve whether they lead or not.
+//! Campaigning in the background, for services that keep running whether they lead or not.
 
 use std::fmt;
 use std::sync::Arc;
@@ -24,9 +24,9 @@ pub enum CandidacyState {
         /// How many candidates are ahead in the queue: 1 when only the leader is. None until it has entered the queue
         /// and counted them.
         ///
-        /// This is an upper bound. The candidates are counted once, including keys that belong to longer names; after
-        /// that the number drops by one whenever the direct predecessor leaves. An exact number would cost every
-        /// candidate a message for each change in the queue.
+        /// This is an upper bound. The candidates are counted once, including keys that belong to nested names
+        /// (`jobs/1` below `jobs`); after that the number drops by one whenever the direct predecessor leaves. An exact
+        /// number would cost every candidate a message for each change in the queue.
         place: Option<u64>,
     },
     /// It leads. [`Candidacy::leadership`] returns the leadership.

@@ -36,8 +36,8 @@ impl Leader {
 impl Client {
     /// Returns the current leader of `key`, or None if there is none. The caller need not be a candidate.
     ///
-    /// 1 request, 0 proposals; one or two requests more when the oldest key below the election's belongs to a longer
-    /// name.
+    /// 1 request, 0 proposals; one or two requests more when the oldest key below the election's key belongs to a
+    /// nested name (`jobs/1` below `jobs`).
     ///
     /// # Errors
     /// InvalidArgument for `key`. Malformed, with the key, when the leader's identity is not UTF-8, because other

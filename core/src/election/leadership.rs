@@ -101,7 +101,7 @@ impl Leadership {
     /// # Errors
     /// Lost when the leadership is not held, according to this client or to etcd. Nothing was written then, unless
     /// [`maybe_applied`](crate::Error::maybe_applied) is set: the leadership was lost while the response was awaited.
-    /// Otherwise those of a put.
+    /// Otherwise the errors of a put.
     ///
     /// # Cancel safety
     /// When the future is dropped, the write may or may not be applied.

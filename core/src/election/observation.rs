@@ -43,7 +43,7 @@ impl Observation {
     }
 
     /// The first call returns the current leader, each further call waits for a change. None means that there is no
-    /// leader. A proclamation is a change with the same token.
+    /// leader. A proclamation is a change with the same fencing token.
     ///
     /// Leaders are returned in the order in which they led. Leaders that no longer lead may be skipped if the caller
     /// was slow or etcd was unavailable. The call waits indefinitely, also while etcd is unavailable.

@@ -14,7 +14,7 @@ impl Client {
     /// and it campaigns again, until `work` returns `Break`.
     ///
     /// - `key`, `identity`, `ttl`: as for [`Client::campaign`].
-    /// - `work`: receives the leadership, for its token, guarded writes and `proclaim`. If it returns
+    /// - `work`: receives the leadership, for its fencing token, guarded writes and `proclaim`. If it returns
     ///   `ControlFlow::Continue(())`, this call resigns, lets others lead and campaigns again. If it returns
     ///   `ControlFlow::Break(value)`, this call resigns and returns `value`. Work that resigns the leadership itself is
     ///   not stopped. There is no pause after `Continue`, and each round costs two proposals, so work that finds
@@ -87,7 +87,7 @@ impl Client {
     /// leadership was lost, such as that of a guarded write, counts as a consequence of the loss: it campaigns again.
     ///
     /// # Errors
-    /// Those of the work, and those of [`Client::run_as_leader`].
+    /// The errors of the work and of [`Client::run_as_leader`].
     ///
     /// # Cancel safety
     /// Same as for [`Client::run_as_leader`].

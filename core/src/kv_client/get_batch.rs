@@ -150,7 +150,7 @@ impl GetBatcher {
     fn shrink(&self, refused: ErrorKind, gets: usize) {
         let mut state = self.state();
         let fewer = match refused {
-            // This number was too large.
+            // The request had too many gets.
             ErrorKind::InvalidArgument
             | ErrorKind::ResourceExhausted
             | ErrorKind::Unsupported

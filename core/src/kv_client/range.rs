@@ -156,7 +156,7 @@ impl Range {
             true => next.end.clone_from(&last.key),
             false => next.key = [last.key.as_slice(), &[0]].concat(),
         }
-        // With a revision, the listing has the store's current one instead.
+        // Keep a revision that the range names: the listing always has the store's current revision.
         if next.revision == 0 {
             next.revision = page.revision;
         }
@@ -195,7 +195,7 @@ impl Range {
         }
     }
 
-    /// As [`Range::check`], for a read in a transaction, whose result holds keys and no number.
+    /// As [`Range::check`], for a read in a transaction, whose result has keys but no count.
     pub(crate) fn check_in_txn(&self, op: &'static str) -> Result<()> {
         if self.count_only {
             return Err(Error::invalid(op, "count_only", "cannot be used in a transaction"));

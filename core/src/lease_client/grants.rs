@@ -19,7 +19,7 @@ use crate::transport::CallKind;
 use crate::wire::{LeaseGrantRequest, LeaseRevokeRequest};
 
 /// The maximum number of leases on one keep-alive stream, because the server processes the renewals of a stream one
-/// after the other. A hash table for one more would be twice as large.
+/// after the other. 896 is 7/8 of 1,024: with one more entry, the hash table would double in size.
 pub(super) const LEASES_PER_STREAM: usize = 896;
 
 /// After this many random ids that already exist, return the error: random collisions are not the cause.
@@ -45,6 +45,7 @@ struct Inner {
 #[derive(Clone, Debug)]
 struct Stream {
     purpose: Purpose,
+    /// Whether the stream is reserved for a single lease.
     alone: bool,
     /// The approximate number of leases on the stream.
     load: Arc<AtomicUsize>,
@@ -133,7 +134,7 @@ impl LeaseClient {
         }
     }
 
-    /// Opens a stream for this lease alone, because the lease has ended a shared one twice.
+    /// Opens a stream for this lease alone, because its renewal has made a shared stream fail twice.
     fn keep_alone(&self, lease: Lease, purpose: Purpose) {
         let stream = self.open(purpose, true);
         stream.keep(lease);

@@ -25,10 +25,11 @@ const TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct Renewable(OnceCell<bool>);
 
 impl Renewable {
-    /// Costs a client with a password one request, before its first lease. Behind the proxy, it also tries a renewal.
+    /// Checks that leases can be renewed. A client with a password sends one request for this, before its first lease.
+    /// Behind the proxy, it also tries a renewal.
     ///
     /// # Errors
-    /// `Unsupported` if leases cannot be renewed. Those of any request.
+    /// `Unsupported` if leases cannot be renewed. Otherwise the errors of any request.
     ///
     /// # Cancel safety
     /// Safe. The test lease expires after its TTL.

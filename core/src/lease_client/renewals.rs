@@ -5,7 +5,8 @@
 //! stream's renewals one after the other, so at most [`WINDOW`] are in flight. Of the renewals that are due, the lease
 //! that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
 //!
-//! Where responses are late for a known reason, renewals are sent earlier by that time, and silence is noticed later.
+//! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and silence is
+//! noticed later.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -22,7 +23,7 @@ const MAX_STREAM_FAILURES: u8 = 2;
 #[derive(Debug)]
 struct Entry {
     lease: Lease,
-    /// When the renewal becomes overdue or, if it is, when the lease expires. NEVER after that.
+    /// When the renewal becomes overdue or, if it is already overdue, when the lease expires. NEVER after that.
     deadline: BootTime,
     renewal: Renewal,
     stream_failures: u8,

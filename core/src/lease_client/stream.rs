@@ -3,9 +3,9 @@
 //! The stream is reopened as soon as it ends, at another endpoint if it was silent. Meanwhile the local deadlines of
 //! the leases still apply.
 //!
-//! How long a stream may be silent grows with each one that got no response, in case etcd is slow. But behind a load
-//! balancer, several in a row may reach the same frozen member. So such a stream is also closed as soon as etcd has
-//! answered a read that was sent after its first renewal.
+//! The timeout for a silent stream grows with each stream that got no response, in case etcd is slow. But behind a load
+//! balancer, several streams in a row may reach the same frozen member. So such a stream is also closed as soon as etcd
+//! has answered a read that was sent after its first renewal.
 //!
 //! etcd's gRPC proxy answers the first renewal of a lease on a stream within half a second. Later ones wait until the
 //! proxy itself renews the lease, up to a third of the TTL, so a healthy lease would look overdue. So behind the proxy
@@ -87,7 +87,7 @@ impl Task {
     /// Runs until all handles are dropped, or until the client closes and stops its tasks.
     pub(super) async fn run(mut self) {
         loop {
-            // The client does not use the next cluster before this is dropped.
+            // If the cluster is replaced, the client does not use the new one before this guard is dropped.
             let mut epoch = self.transport.cluster_epoch();
             tokio::select! {
                 biased;
@@ -295,7 +295,7 @@ fn give_up(stream: &KeepAlive) -> Error {
 /// renewals are slow.
 async fn later_read_answered(transport: Transport, failures: u32) {
     // One read or two: with the same number of requests between two streams, a proxy that uses round robin could pass
-    // every stream to the same one.
+    // every stream to the same member.
     let mut reads = fastrand::u8(1..=2);
     tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
     while reads > 0 {

@@ -1,13 +1,14 @@
 //! Jobs that start once in a period, on whichever host calls first.
 //!
-//! A run holds the ordinary lock of the job's name, so runs never overlap. The job's record,
-//! `{prefix}/.gocore/jobs/{name}`, has no lease and describes the last run. A run starts only after a transaction has
-//! written its due time there. That transaction requires the lock, and the record as it was read.
+//! A run is one execution of a job. It holds the ordinary lock of the job's name, so runs never overlap. The job's
+//! record, `{prefix}/.gocore/jobs/{name}`, has no lease and describes the last run. A run starts only after a
+//! transaction has written its due time there, which claims the period. That transaction succeeds only if the lock is
+//! still held and the record has not changed since it was read.
 //!
 //! # Guarantees
-//! A due time is started at most once, unless [`OnceOptions::retry`] is set, and never after a later one. This does not
-//! depend on clocks. A host that fails after the claim leaves an interrupted run. A cluster that is restored from a
-//! backup forgets the runs since the backup.
+//! At most one run starts for each due time, unless [`OnceOptions::retry`] is set, and none starts after a run with a
+//! later due time. This does not depend on clocks. A host that fails after the claim leaves an interrupted run. A
+//! cluster that is restored from a backup forgets the runs since the backup.
 
 use std::time::{Duration, SystemTime};
 
@@ -33,9 +34,11 @@ const OP: &str = "job.once";
 
 /// How long to wait for a holder of the lock that has no run in the record. It is probably about to claim the period.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
+/// The pause between two attempts to take the job's lock.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 const MAX_PAUSE: Duration = Duration::from_millis(250);
-/// How far a due time may be ahead of this host's clock, in milliseconds. Its run blocks all earlier periods.
+/// How far a due time may be ahead of this host's clock, in milliseconds. Once its run has started, no earlier period
+/// can start.
 const MAX_DUE_AHEAD: u64 = 24 * 60 * 60 * 1000;
 
 /// When a job is due, and how it runs. For [`Client::once_with`].
@@ -54,14 +57,15 @@ enum Schedule {
 }
 
 impl OnceOptions {
-    /// The job is due at each multiple of `period` since 1970 in UTC. The call is for the last such time by this
-    /// host's clock. The period counts in whole milliseconds, and is at least one.
+    /// The job is due at each multiple of `period` since 1970 in UTC. The call tries to start the run for the last such
+    /// time by this host's clock. The period counts in whole milliseconds, and is at least one.
     pub fn every(period: Duration) -> Self {
         Self { schedule: Schedule::Every(period), ttl: Duration::ZERO, retry: false }
     }
 
-    /// The call is for this due time, which a scheduler with a calendar has computed. All hosts must pass the same
-    /// time, to the millisecond. The call does not wait for it, and refuses one more than 24 hours in the future.
+    /// The call tries to start the run for this due time, which the caller has computed, for example from a calendar.
+    /// All hosts must pass the same time, to the millisecond. The call does not wait for it, and refuses one more than
+    /// 24 hours in the future.
     pub fn due(time: SystemTime) -> Self {
         Self { schedule: Schedule::Due(time), ttl: Duration::ZERO, retry: false }
     }
@@ -78,6 +82,7 @@ impl OnceOptions {
         self
     }
 
+    /// Computes and checks the due time that a call at `now` tries to start.
     fn period(&self, now: SystemTime) -> Result<Period> {
         let now = millis(now).unwrap_or_default();
         let due = match self.schedule {
@@ -112,7 +117,7 @@ impl Client {
     /// - InvalidArgument: `name` or `every` is invalid. Nothing was sent.
     /// - Malformed: the job's record cannot be read, or is due more than 5 minutes in the future. The error names the
     ///   command that resets it.
-    /// - Those of [`Client::try_lock`]. The period may then be claimed without a run, and counts as interrupted.
+    /// - The errors of [`Client::try_lock`]. The period may then be claimed without a run, and counts as interrupted.
     ///
     /// # Cancel safety
     /// When the future is dropped, the lock is released in the background. The period may count as interrupted.

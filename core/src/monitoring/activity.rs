@@ -25,7 +25,7 @@ impl Activity {
         BootTime::from_nanos(self.request.load(Ordering::Relaxed))
     }
 
-    /// The same, including renewals and the messages of watches.
+    /// When etcd last sent anything: a result, a lease renewal or a watch response.
     pub(crate) fn last_message(&self) -> BootTime {
         self.last_result().max(BootTime::from_nanos(self.stream.load(Ordering::Relaxed)))
     }

@@ -19,10 +19,11 @@ use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
 use crate::sync::locked;
 
-/// From a fast local request to the default request timeout, in seconds.
+/// The histogram buckets in seconds, from a fast local request to the default request timeout.
 const BUCKETS: [f64; 14] = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 8.0];
 
-/// How many keys have a series for their age. The oldest ones do, so that an alert misses nothing.
+/// The maximum number of keys with a series for their age. Those with the highest age are reported, so that an alert
+/// misses nothing.
 const MAX_AGES: usize = 100;
 
 /// The labels of the metrics themselves.
@@ -123,7 +124,7 @@ pub(crate) struct Metrics {
     requests: Family<RequestLabels, Histogram, fn() -> Histogram>,
     retries: Family<OperationLabels, Counter>,
     endpoint_changes: Family<EndpointLabels, Counter>,
-    /// The endpoints that have series there.
+    /// The endpoints that have series in `endpoint_changes`.
     endpoints: Mutex<BTreeSet<String>>,
     late_renewals: Counter,
     losses: Family<LossLabels, Counter>,
@@ -144,7 +145,7 @@ impl Default for Metrics {
             registered_again: Counter::default(),
             watches: WatchMetrics::default(),
         };
-        // To Prometheus, a series that first appears with 1 has not increased.
+        // Create the series at 0: Prometheus sees no increase in a series that first appears with 1.
         for kind in [Kind::Lock, Kind::Leadership, Kind::Lease] {
             for reason in [LossReason::Expired, LossReason::Deleted, LossReason::Closed] {
                 metrics.losses(kind, reason);
@@ -252,7 +253,8 @@ impl Metrics {
     }
 }
 
-/// The status also lists what was lost or released, for as long as the program has its object.
+/// Counts what is held or watched now. The status also lists what was lost or released, for as long as the program has
+/// its object.
 fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
     let is_held =
         |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");

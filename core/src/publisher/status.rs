@@ -262,7 +262,7 @@ impl Status {
         self.version
     }
 
-    /// Sets the result of the health check. The first one belongs to the first version.
+    /// Sets the result of the health check. The first result does not start a new version.
     pub(super) fn set_healthy(&mut self, is_healthy: bool) {
         let was_wanted = self.is_wanted();
         if self.is_healthy.replace(is_healthy).is_some() && self.is_wanted() != was_wanted {
@@ -274,7 +274,8 @@ impl Status {
         self.is_healthy.is_none()
     }
 
-    /// A caller waits for the task. So a first check that has not ended counts as failing until it passes.
+    /// Called when a caller waits for the task. If the first health check has not ended, it counts as failed until it
+    /// passes.
     pub(super) fn stop_awaiting_check(&mut self) {
         self.is_healthy.get_or_insert(false);
     }
@@ -321,7 +322,8 @@ impl Status {
         self.version > self.stored
     }
 
-    /// Returns whether the instance was missing although it had been registered before.
+    /// Records that this version is in etcd. Returns whether the instance was missing although it had been registered
+    /// before.
     pub(super) fn set_stored(&mut self, version: u64) -> bool {
         let is_back = self.stored > 0 && self.state == RegistrationState::Recovering;
         self.stored = self.stored.max(version);

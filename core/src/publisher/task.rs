@@ -71,7 +71,7 @@ impl Task {
     /// Runs until the registration ends, then removes it from etcd.
     ///
     /// A program may keep many thousand registrations. So the futures that only run for a moment are boxed, and only
-    /// what waits between them takes memory all the time.
+    /// the small future that waits for a change takes memory all the time.
     pub(super) async fn run(mut self: Box<Self>) {
         let mut found = Found::Outdated;
         let why = loop {
@@ -121,7 +121,7 @@ impl Task {
         }
     }
 
-    /// [`Task::write`], whose failure is published.
+    /// Calls [`Task::write`]. A failure is logged and stored in the status.
     async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
         let (_, version) = self.shared.status().newest();
         self.write().await.inspect_err(|error| {

@@ -65,8 +65,8 @@ impl HealthCheck {
         self
     }
 
-    /// The same after a check that has failed, so that a service is listed soon after its start. The default is the
-    /// interval.
+    /// The interval after a check that has failed. It can be shorter, so that a service is listed soon after its start.
+    /// The default is the interval.
     pub fn retry_interval(mut self, interval: Duration) -> Self {
         self.retry_interval = Some(interval);
         self

@@ -16,7 +16,7 @@ use crate::time::Backoff;
 use crate::transport::CallKind;
 use crate::wire::LeaseTimeToLiveRequest;
 
-/// The pause between two attempts to delete what was restored.
+/// The pause between two attempts to delete the keys that were restored from a backup.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
@@ -33,14 +33,14 @@ impl Session {
     /// can put the key again.
     ///
     /// # Errors
-    /// Those of a read and a transaction, and those of [`State::delete_key`].
+    /// The errors of a read, of a transaction and of [`State::delete_key`].
     pub(crate) async fn delete_key(&self, kv_client: &KvClient, key: &str) -> Result<()> {
         self.0.delete_key(kv_client, key, self.fence()).await.map(drop)
     }
 }
 
 impl State {
-    /// Deletes `key` if it is under this session's lease. Returns whether it was.
+    /// Deletes `key` if it is under this session's lease. Returns whether it was under that lease.
     ///
     /// # Errors
     /// `Unavailable` if the read shows the store before the revision `seen`. Before 3.4.42, 3.5.28 and 3.6.9, etcd may

@@ -11,7 +11,8 @@ use crate::sync::locked;
 #[derive(Debug)]
 pub(super) struct Names {
     lease: i64,
-    /// The numbers in use, by what precedes the name: the prefix of the queue, and the marker of a shared contender.
+    /// The numbers in use, indexed by the part of the key before the name: the prefix of the queue, and the marker of a
+    /// shared contender.
     taken: Mutex<HashMap<String, BTreeSet<u32>>>,
 }
 
@@ -31,8 +32,8 @@ impl Names {
         Name { names: names.clone(), queue: queue.to_owned(), number, kept: false }
     }
 
-    /// Returns the name that `key` consists of, unless a contender uses it. None also if no contender of this session
-    /// can have such a key.
+    /// Claims and returns the name at the end of `key`, unless a contender uses it. None also if no contender of this
+    /// session can have such a key.
     pub(super) fn claim_unused(names: &Arc<Self>, key: &str) -> Option<Name> {
         let segment = &key[key.rfind('/')? + 1..];
         let name = segment.strip_prefix(SHARED_MARK).unwrap_or(segment);

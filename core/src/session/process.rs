@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::unix_seconds;
 
-/// The last second of the year 9999. Dates in other languages end there.
+/// The last second of the year 9999. The date types of other programming languages end there.
 pub(crate) const LAST_SECOND: u64 = 253_402_300_799;
 
 /// A process that uses this library.

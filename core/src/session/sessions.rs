@@ -78,7 +78,7 @@ impl Sessions {
                 },
                 // The lease expired before its record was put, because the network or this process was too slow.
                 Ok(Err(error)) if error.kind() == ErrorKind::Lost => self.forget(ttl, number),
-                // It was started before this call, which has more time left.
+                // An earlier call started the session that failed. This call has time left to start another.
                 Ok(Err(error)) if turn == 0 && !is_new && error.is_retryable() => self.forget(ttl, number),
                 Ok(Err(error)) => {
                     self.forget(ttl, number);
@@ -115,6 +115,7 @@ impl Sessions {
         (slot.number, slot.pending.clone(), is_new)
     }
 
+    /// Removes the session with this number, so that the next `join` starts a new one.
     fn forget(&self, ttl: Ttl, number: u64) {
         let mut current = locked(&self.0.current);
         if current.get(&ttl).is_some_and(|slot| slot.number == number) {
@@ -122,6 +123,7 @@ impl Sessions {
         }
     }
 
+    /// Starts a session: grants its lease, puts its record and spawns the task that supervises it.
     async fn begin(self, ttl: Ttl) -> Result<Arc<State>> {
         let Inner { kv_client, tasks, leases, keyspace, .. } = &*self.0;
         let kv_client = kv_client.clone().named("session.begin").until(Deadline::after(kv_client.request_timeout()));

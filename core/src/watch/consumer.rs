@@ -259,7 +259,7 @@ impl Watch {
     }
 }
 
-/// Others may still read the staleness.
+/// Marks the state as stale, because others may still read the staleness after the watch has ended.
 impl Drop for Watch {
     fn drop(&mut self) {
         self.target.staleness.snapshot_needed();

@@ -114,7 +114,8 @@ impl Cursor {
         self.now_after.is_none().then_some(start)
     }
 
-    /// The start revision was read so long ago that every member has reached it, unless the store was restored.
+    /// Records that the start revision was read so long ago that every member has reached it, unless the store was
+    /// restored.
     pub(super) fn expect_no_lag(&mut self) {
         self.may_lag = false;
     }

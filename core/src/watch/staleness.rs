@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::sync::locked;
 use crate::time::BootTime;
 
-/// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. A
-/// watch that fails again within this time is as old as before.
+/// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. So
+/// if a watch fails again within this time, its age keeps counting from the earlier failure.
 const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 
 /// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.

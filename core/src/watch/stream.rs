@@ -104,8 +104,8 @@ struct Task {
     failures: u32,
     /// Whether the last stream has ended and no response has arrived since.
     is_down: bool,
-    /// Whether a warning was logged that etcd does not answer the creation of watches. A watch that is created ends
-    /// this.
+    /// Whether a warning was logged that etcd does not answer the creation of watches. It is reset when a watch is
+    /// created.
     is_unanswered: bool,
     /// The number of streams in a row that did not reach the preferred endpoint.
     misplaced: u32,

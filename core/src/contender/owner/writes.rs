@@ -51,7 +51,8 @@ impl Owner {
                 .then(Op::put_under(self.contender.as_str(), value, lease))
                 .otherwise(Op::get(self.contender.as_str()));
             // This transaction, and any earlier one whose response was lost, can only be applied as long as nothing was
-            // written after `seen`. So the result of the next read is final.
+            // written after `seen`. So if the comparison fails, the get in the else branch shows whether an earlier one
+            // was applied.
             let committed = self.while_held(op, kv_client.commit(txn, CallKind::Repeatable)).await;
             let result = committed.map_err(|error| self.unless_lost(op, error))?;
             if result.succeeded {
@@ -87,6 +88,7 @@ impl Owner {
         if self.is_held() { Ok(()) } else { Err(self.lost(op)) }
     }
 
+    /// Converts `NotFound`, which means that the lease is gone, to `Lost`. Adds the key to other errors.
     fn unless_lost(&self, op: &'static str, error: Error) -> Error {
         if error.kind() == ErrorKind::NotFound {
             self.lease.lose(UNKNOWN);

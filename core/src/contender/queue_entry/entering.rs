@@ -88,8 +88,8 @@ impl QueueEntry {
         }
     }
 
-    /// The transaction that puts our key and reads its predecessors. It succeeds only if the record has the
-    /// fence's revision and our key is absent.
+    /// The transaction that puts our key and reads its predecessors. It succeeds only if the session's record has the
+    /// mod revision `fence` and our key is absent.
     fn entering(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
         // These reads must come before the put, otherwise they would return our own key.
         let reading = request.mode.reads(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
@@ -102,8 +102,8 @@ impl QueueEntry {
             .otherwise(Op::get(session.record()))
     }
 
-    /// Handles a transaction that was refused. If our key already exists, returns its create revision. If the fence or
-    /// the name has changed, returns None: try again.
+    /// Handles a transaction whose conditions did not hold. If our key already exists, returns its create revision. If
+    /// the fence or the name has changed, returns None: try again.
     fn why_refused(
         &mut self,
         fence: i64,
@@ -113,8 +113,8 @@ impl QueueEntry {
     ) -> Result<Option<i64>> {
         let session = self.session()?;
         let lease = session.lease().id();
-        // The record is gone, was overwritten, or is older than we have seen it (a restored cluster). It no longer
-        // works as a fence.
+        // The session's record is gone, was overwritten, or is older than we have seen it (a restored cluster). It no
+        // longer works as a fence.
         let Some(record) = record.filter(|record| record.lease == lease && record.mod_revision >= fence) else {
             session.lease().lose("its record is gone");
             return Err(session.lost(request.op, request.key));

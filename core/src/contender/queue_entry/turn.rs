@@ -19,7 +19,7 @@ const NOW: i64 = 0;
 struct Seen {
     /// Whether our key still exists, with the same create revision.
     exists: bool,
-    /// The result of the mode's reads: contenders before us, or keys of longer names.
+    /// The result of `Mode::reads`: contenders before us, or keys of nested names (`jobs/1` below `jobs`).
     before: Vec<KeyValue>,
     revision: i64,
 }
@@ -129,7 +129,7 @@ impl QueueEntry {
         Ok((blockers(kv_client, &self.queue, request.mode, found, revision, mine).await?, revision))
     }
 
-    /// Returns the result of the mode's reads, and their revision. Fails if our key is gone.
+    /// Returns the result of `Mode::reads`, and the revision of the read. Fails if our key is gone.
     ///
     /// After a delete event, a serializable read from the member that sent the event comes first. If it shows our key
     /// and no predecessor to wait for, this confirms our turn, even if the member lags: no contender can enter before
@@ -167,6 +167,7 @@ impl QueueEntry {
         Ok((before, revision))
     }
 
+    /// Interprets the response to `read_queue`'s transaction. `mine` is the create revision of our key.
     fn seen_in(&self, result: TxnResult, mine: i64) -> Seen {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
         let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
@@ -174,7 +175,8 @@ impl QueueEntry {
     }
 }
 
-/// Whether the error may be temporary. `Compacted` is: the revision of the first read was compacted before the second.
+/// Whether the error may be temporary. `Compacted` counts: reading the queue may take two reads at one revision, which
+/// can be compacted between them.
 fn is_transient(error: &Error) -> bool {
     error.is_retryable() || error.kind() == ErrorKind::Compacted
 }

@@ -82,7 +82,8 @@ impl Status {
         self.leadership.clone()
     }
 
-    /// The current state. It compares clocks: a leadership may be over before the task has published the loss.
+    /// The current state. This checks the lease's deadline, because a leadership may be over before the task has
+    /// published the loss.
     pub(super) fn state(&self) -> CandidacyState {
         match (self.state, &self.leadership) {
             (CandidacyState::Leading { .. }, Some(over)) if !over.is_leader() => match over.was_released() {

@@ -1,4 +1,4 @@
-//! The record of a job's last run, and the decision whether a period may start after it. No I/O.
+//! The record of a job's last run, and the decision whether the next run may start. No I/O.
 
 use std::time::{Duration, SystemTime};
 
@@ -27,7 +27,7 @@ pub(super) fn time(millis: u64) -> SystemTime {
 pub(super) struct Record {
     #[serde(rename = "due_ms")]
     pub(super) due: u64,
-    /// The token of the run's lock. It makes the record unique, and shows whether the run still holds the lock.
+    /// The fencing token of the run's lock. It makes the record unique, and shows whether the run still holds the lock.
     pub(super) token: i64,
     /// 1 for the first run of this due time.
     pub(super) attempt: u32,
@@ -59,7 +59,7 @@ impl Record {
     }
 }
 
-/// The period that a call wants to start. Times are milliseconds since 1970.
+/// The period for which a call wants to start a run. Times are milliseconds since 1970.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Period {
     pub(super) due: u64,
@@ -70,6 +70,7 @@ pub(super) struct Period {
 /// Whether a period may start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
+    /// No run has started for this period, or its run may be retried.
     Open,
     /// This period or a later one was started.
     Started,
@@ -78,6 +79,7 @@ pub(super) enum Verdict {
 }
 
 impl Period {
+    /// Decides whether a run may start for this period, given the job's `last` run.
     pub(super) fn after(self, last: &Record) -> Verdict {
         let has_succeeded = last.end.as_ref().is_some_and(|end| end.failure.is_none());
         if last.due < self.due || (last.due == self.due && self.retry && !has_succeeded) {

@@ -15,15 +15,16 @@ use crate::time::BootTime;
 /// How many characters of the reason for a failure are stored.
 const MAX_REASON: usize = 200;
 
-/// A started run of a job. It holds the job's lock, and dereferences to that [`Lock`]: it has a token, guards writes
-/// and can be lost.
+/// A started run of a job. It holds the job's lock, and dereferences to that [`Lock`]: it has a fencing token, guards
+/// writes and can be lost.
 ///
-/// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before, it counts as interrupted.
+/// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before that, it counts as
+/// interrupted.
 pub struct Run {
     lock: Arc<Lock>,
     store: JobStore,
     claim: Record,
-    /// The mod revision of the claim.
+    /// The mod revision of the record that started this run (`claim`).
     revision: i64,
     started: BootTime,
     ending: tokio::sync::Mutex<Ending>,
@@ -32,7 +33,8 @@ pub struct Run {
 /// The progress of recording the result.
 #[derive(Default)]
 struct Ending {
-    /// The result that the first call gave. Later calls send the same, so that they recognize it in etcd.
+    /// The result that the first call of `finish` or `fail` gave. Later calls send the same one, so that they can tell
+    /// whether it is already in etcd.
     end: Option<End>,
     is_recorded: bool,
 }
@@ -94,6 +96,7 @@ impl Run {
         Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON).collect()))).await
     }
 
+    /// Records the result, a success if `failure` is None, and releases the lock.
     async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
         let (owner, deadline) = (self.lock.owner(), self.store.client.kv_client().deadline());
         let mut ending = self.ending.lock().await;
@@ -103,7 +106,7 @@ impl Run {
             let record = Record { end: Some(end), ..self.claim.clone() };
             let mut unrecorded = Unrecorded(Some(self));
             if let Written::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
-                // Releasing shows whether the lock was lost, and another run has started.
+                // Another run may have started. The release below reports it if the lock was lost.
                 tracing::info!(job = self.store.name, "a job's record changed during its run");
             }
             unrecorded.0.take();

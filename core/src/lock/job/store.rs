@@ -37,7 +37,7 @@ impl JobStore {
         Self { client: client.clone(), name: name.to_owned(), key: client.keyspace().job(name) }
     }
 
-    /// 1 request.
+    /// Reads the record with 1 request.
     pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<Stored> {
         let found = self.client.kv_client().clone().named(op).until(deadline).get(self.key.as_str().into()).await?;
         self.parse(op, found)
@@ -52,12 +52,12 @@ impl JobStore {
 
     /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
     ///
-    /// The transaction may be sent twice: once a copy was applied, the revision differs. A copy that arrives after the
-    /// lock was released is refused by the guard. No other run writes the same value, so the response to a later copy
-    /// shows whether an earlier one was applied.
+    /// The transaction may be sent twice: once a copy was applied, the record has another mod revision, so the second
+    /// copy has no effect. A copy that arrives after the lock was released is refused by the guard. No other run writes
+    /// the same value, so the response to a later copy shows whether an earlier one was applied.
     ///
     /// # Errors
-    /// `Lost` if the lock is no longer held. Otherwise those of a transaction.
+    /// `Lost` if the lock is no longer held. Otherwise the errors of a transaction.
     pub(super) async fn replace(
         &self,
         op: &'static str,

@@ -14,7 +14,7 @@ use crate::transport::CallKind;
 use crate::watch::Watch;
 
 impl Task {
-    /// For a request that may take this long.
+    /// A client whose requests must end within `timeout` from now.
     fn kv_client(&self, timeout: Duration) -> KvClient {
         self.shared.kv_client.clone().until(Deadline::after(timeout))
     }
@@ -34,7 +34,7 @@ impl Task {
             let kv_client = self.kv_client(shared.kv_client.request_timeout());
             // A late copy finds another revision of the key, and changes nothing.
             let result = kv_client.commit(txn, CallKind::Repeatable).await?;
-            // If it has succeeded, there is none.
+            // If the transaction has succeeded, it has read no key.
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
             if std::mem::take(&mut self.caller_awaits_result)
                 && let Some(other) = found.as_ref().filter(|found| self.exclusive && !self.ownership.is_ours(found))
@@ -117,6 +117,7 @@ impl Task {
         }
     }
 
+    /// Records that this version was written at `revision`, and makes sure that the key is watched.
     fn stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
         self.ownership.stored(revision, value);
         self.caller_awaits_result = false;

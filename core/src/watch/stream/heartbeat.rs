@@ -8,7 +8,7 @@
 //! these cases the stream gets the creation of a watch on an empty range, which etcd always refuses. That is not the
 //! default check, because etcd before 3.7 logs a warning for it once the stream's token has expired.
 //!
-//! etcd's gRPC proxy gets neither: old versions crash on a progress request (etcd #14151).
+//! Neither check is sent to etcd's gRPC proxy: old versions crash on a progress request (etcd #14151).
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::time::{BootTime, MAX_TIMER_DELAY};
 const INTERVAL: Duration = Duration::from_secs(3);
 const TIMEOUT: Duration = Duration::from_millis(2500);
 
-/// The same for a probe of the endpoint, which is a request.
+/// The interval and timeout if the check is a probe: a separate request to the endpoint.
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -54,6 +54,7 @@ pub(super) enum Action {
 pub(super) struct Heartbeat {
     /// The time of the last activity.
     last_activity: BootTime,
+    /// The check that awaits a response, and when it was sent.
     asked: Option<(CheckKind, BootTime)>,
     /// When to call [`Heartbeat::tick`].
     due: BootTime,
@@ -78,7 +79,7 @@ impl Heartbeat {
         (now > self.last_activity.plus(INTERVAL)).then_some(self.last_activity)
     }
 
-    /// Only [`Heartbeat::tick`] changes this, so that a response need not set a timer.
+    /// When the next tick is due. Only [`Heartbeat::tick`] changes this, so that a response need not set a timer.
     pub(super) fn due(&self) -> BootTime {
         self.due
     }

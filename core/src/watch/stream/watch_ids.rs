@@ -108,6 +108,7 @@ impl WatchIds {
         }
     }
 
+    /// Removes a watch from the creations in flight. Returns whether it was among them.
     fn withdraw(&mut self, ours: i64) -> bool {
         let position = self.creating.iter().position(|id| *id == ours);
         position.and_then(|position| self.creating.remove(position)).is_some()
