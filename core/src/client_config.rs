@@ -2,8 +2,9 @@
 //!
 //! A configuration is plain data. Building one reads no flags, no environment variables and no global state.
 //! [`ClientConfig::validate`] reports all problems at once. Files are read when a configuration is validated and when a
-//! client connects. So are the system's root certificates, where the TLS settings name no CA ([`TlsConfig::ca`]); only
-//! they and a `~` in [`ClientConfig::cache_dir`] depend on environment variables.
+//! client connects. The system's root certificates are also read then, if the TLS settings name no CA
+//! ([`TlsConfig::ca`]); only these certificates and a `~` in [`ClientConfig::cache_dir`] depend on environment
+//! variables.
 
 mod address;
 mod credentials;
@@ -25,16 +26,16 @@ pub(crate) use credentials::{Credentials, Password};
 pub use tls::{Pem, TlsConfig};
 pub(crate) use tls::{Tls, TlsMaterial};
 
-/// Long enough for a DNS lookup, a handshake over a slow link and one unreachable member; short enough for a user who
-/// mistyped a port.
+/// The default dial timeout. It is long enough for a DNS lookup, a handshake over a slow link and one unreachable
+/// member; short enough for a user who mistyped a port.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// etcd times out a request after 5 s + two election timeouts, which is 7 s by default, and then reports the outcome.
 /// With a shorter timeout the caller would only learn "may have been applied".
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// etcd closes connections that ping more often than every 5 s ("too many pings"). Twice that leaves room for delayed
-/// pings.
+/// etcd closes connections that ping more often than every 5 s ("too many pings"). The default is twice that, which
+/// leaves room for delayed pings.
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 const MIN_PING_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -177,9 +178,9 @@ impl ClientConfig {
     /// Default: none. A `~` as its first component is the home directory.
     ///
     /// If etcd does not answer a [lazy](Self::lazy) client within half a second, service views, configuration sources
-    /// and managers start with them. [`ServiceView::age`](crate::ServiceView::age),
-    /// [`Manager::age`](crate::config::Manager::age) and the log say that they are old. When etcd is back, its state
-    /// replaces them.
+    /// and managers start with the cached data. [`ServiceView::age`](crate::ServiceView::age),
+    /// [`Manager::age`](crate::config::Manager::age) and the log show that the data is old. When etcd is available
+    /// again, its state replaces the cached data.
     ///
     /// The directory is created with mode 0700, and its files can only be read by their owner, because a configuration
     /// may contain secrets. Several programs may use the same directory. Each file belongs to the endpoints, the user

@@ -15,7 +15,7 @@ mod streams;
 pub(crate) use self::cluster::{CompactionRequest, LeaseLeasesRequest, RawMessage};
 pub(crate) use self::streams::{EventKv, LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse};
 
-/// A message that is answered with a single message.
+/// The request message of a unary gRPC method.
 pub(crate) trait Request: Message {
     const METHOD: Method;
     type Response: Message + Default;

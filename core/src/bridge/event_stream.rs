@@ -1,10 +1,10 @@
-//! The events of a watch or an observation, for a consumer in the other language.
+//! The events of a watch or an observation, for a consumer in C or Python.
 //!
 //! There is no additional buffer: events stay where the core bounds and coalesces them until the consumer takes them.
-//! The consumer takes until nothing is left, and then waits until there are events again: in a task
+//! The consumer takes events until none is left, and then waits until there are events again: in a task
 //! ([`EventStream::ready`]), on its own thread ([`EventStream::wait_timeout`]), or by requesting one notification
-//! ([`EventStream::wait`]). One task sends these for as long as the stream exists ([`EventStream::notify_loop`]), so
-//! requesting one wakes no thread.
+//! ([`EventStream::wait`]). One task sends these notifications for as long as the stream exists
+//! ([`EventStream::notify_loop`]), so requesting one wakes no thread.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::{Pin, pin};

@@ -21,8 +21,8 @@ static GENERATION: AtomicU64 = AtomicU64::new(1);
 pub struct Generation(u64);
 
 impl Generation {
-    /// The generation of this process. The first call installs the fork handler, so make it before there is anything
-    /// to protect.
+    /// The generation of this process. The first call installs the fork handler, so call this before creating anything
+    /// that a forked child must not use.
     pub fn current() -> Self {
         static WATCHING: OnceCell<()> = OnceCell::new();
         // This cannot deadlock in a child: there, the handler is either installed or its installation never started,
@@ -58,6 +58,7 @@ impl Generation {
     }
 }
 
+/// The fork handler, which runs in the child process.
 unsafe extern "C" fn in_child() {
     GENERATION.fetch_add(1, Ordering::AcqRel);
 }
@@ -81,7 +82,8 @@ impl<T> ForkGuarded<T> {
         self.generation.check(op).map(|()| self.value.deref())
     }
 
-    /// The value without the check, for plain data that none of our threads use (a key, a token).
+    /// Returns the value without checking for a fork. For plain data that none of our threads use (a key, a fencing
+    /// token).
     pub fn peek(&self) -> &T {
         &self.value
     }

@@ -41,18 +41,18 @@ impl Drop for Uncancelled {
 /// PTHREAD_CANCEL_DISABLE, in glibc and in musl.
 #[cfg(not(target_vendor = "apple"))]
 const DISABLE: libc::c_int = 1;
-/// The same in macOS.
+/// PTHREAD_CANCEL_DISABLE in macOS.
 #[cfg(target_vendor = "apple")]
 const DISABLE: libc::c_int = 0;
 
-/// Returns the previous state.
+/// Sets the cancellation state of this thread and returns the previous state.
 fn set_cancel_state(state: libc::c_int) -> libc::c_int {
     unsafe extern "C" {
         // The libc crate declares it only for other systems.
         fn pthread_setcancelstate(state: libc::c_int, before: *mut libc::c_int) -> libc::c_int;
     }
     let mut before = 0;
-    // SAFETY: the declaration is that of pthread.h; `before` is ours.
+    // SAFETY: the declaration matches pthread.h, and `before` is a local variable that may be written.
     unsafe { pthread_setcancelstate(state, &mut before) };
     before
 }
@@ -74,6 +74,7 @@ pub fn panic_for_a_test(op: &str, place: &str) {
     }
 }
 
+/// Logs a panic that was caught, and converts it to an `Internal` error.
 pub(super) fn caught(op: &'static str, panic: &(dyn Any + Send)) -> Error {
     let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
     let text = text.unwrap_or("no message");

@@ -1,4 +1,4 @@
-//! A health check whose function is written in the other language.
+//! A health check whose function is written in C or Python.
 
 use futures_util::{Stream, stream};
 use tokio::sync::{mpsc, oneshot};
@@ -17,9 +17,10 @@ impl CheckRequest {
     }
 }
 
-/// A health check, and its requests. The stream ends when the check is dropped, with its registration.
+/// Creates a health check and a stream that yields a request each time the check must run. The stream ends when the
+/// check is dropped together with its registration.
 ///
-/// The core measures the time, so a check also fails if the consumer is blocked or gone. Requests do not pile up
+/// The core enforces the timeout, so a check also fails if the consumer is blocked or gone. Requests do not pile up
 /// meanwhile.
 pub fn health_check() -> (HealthCheck, impl Stream<Item = Result<CheckRequest>> + Send + 'static) {
     let (requests, received) = mpsc::channel(1);

@@ -1,5 +1,5 @@
-//! The core's log records for subscribers in the other language: a `tracing` subscriber that copies each record to
-//! every listener.
+//! The core's log records for subscribers in C or Python: a `tracing` subscriber that copies each record to every
+//! listener.
 //!
 //! The subscriber is installed when the first listener is added. It belongs to the copy of `tracing` inside the C or
 //! Python library, which an application written in Rust does not see. A forked child starts without listeners.
@@ -46,7 +46,7 @@ pub struct LogRecord {
     /// The message, followed by its fields as ` name=value`. Never contains a secret. Message and fields are each
     /// truncated at 8 KiB.
     pub text: String,
-    /// How many bytes of it are the message.
+    /// The length in bytes of the message at the start of `text`.
     pub message_length: usize,
 }
 

@@ -2,19 +2,19 @@
 //!
 //! # Layout
 //! - `runtime`: one tokio runtime per process, started with the first client and ended after the last;
-//!   `runtime/driver`: which thread runs it
+//!   `runtime/driver`: which thread runs it, that is, polls its tasks
 //! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `checked`: blocking calls whose arguments are checked before they start
-//! - `event_stream`: the events of a watch or an observation, for a consumer in the other language
-//! - `health_check`: a health check whose function is written in the other language
-//! - `restart_backoff`: pauses between runs that end at once
-//! - `queue`: completions for a dispatcher of the other language; bounded event buffers
+//! - `event_stream`: the events of a watch or an observation, for a consumer in C or Python
+//! - `health_check`: a health check whose function is written in C or Python
+//! - `restart_backoff`: pauses before restarting a task that exited quickly
+//! - `queue`: completions for a dispatcher in C or Python; bounded event buffers
 //! - `failure`: what the C library and the Python package add to an error
 //! - `guard`: turns panics into errors and delays `pthread_cancel`
 //! - `fork`, `per_process`: detects forked children, which have none of our threads and may not touch our locks
 //! - `thread_sanitizer`: tells ThreadSanitizer in which order things happen
-//! - `log`: the core's log records, for subscribers of the other language
+//! - `log`: the core's log records, for subscribers in C or Python
 //!
 //! Nothing here knows a type of C or Python, or calls into another language. The C library and the Python package
 //! take completions and events from here on their own threads.

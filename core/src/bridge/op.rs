@@ -19,7 +19,7 @@ use crate::time::Deadline;
 pub enum Limit {
     /// The default of the call.
     Default,
-    /// This long.
+    /// The operation times out after this duration.
     After(Duration),
     /// No limit.
     Never,

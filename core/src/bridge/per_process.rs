@@ -11,7 +11,7 @@ use super::fork::Generation;
 pub struct PerProcess<T: 'static>(AtomicPtr<(Generation, T)>);
 
 impl<T: Default + Sync> PerProcess<T> {
-    /// An empty one, for a static.
+    /// Creates an instance without a value, to initialize a static.
     pub const fn new() -> Self {
         Self(AtomicPtr::new(ptr::null_mut()))
     }
@@ -49,6 +49,7 @@ impl<T: Default + Sync> Default for PerProcess<T> {
     }
 }
 
+/// Returns the value behind the pointer if it was created in the process that `generation` identifies.
 fn of<T>(value: *const (Generation, T), generation: Generation) -> Option<&'static T> {
     // SAFETY: null, or published by `get` and never freed. One value leaks for each fork whose child uses the
     // library.

@@ -11,7 +11,7 @@ use crate::time::{Backoff, Deadline};
 pub struct RestartBackoff {
     backoff: Backoff,
     max_pause: Duration,
-    /// When the current run starts to count as a long one.
+    /// The time after which the current run of the task counts as long.
     long_after: Deadline,
 }
 

@@ -1,4 +1,4 @@
-//! One tokio runtime per process, and the thread that runs it.
+//! One tokio runtime per process, and the thread that runs it, that is, polls its tasks, timers and I/O.
 //!
 //! It starts with the first client and ends after the last client has released everything. It is a current-thread
 //! runtime: request latency is lower (p50 of a get: 107 µs instead of 160 µs with a multi-thread runtime), and an
@@ -34,7 +34,7 @@ use self::driver::RuntimeDriver;
 pub struct Runtime(Arc<Inner>);
 
 /// The order of the fields matters. Dropping `driver` first leaves the driver thread with the last reference, so that
-/// it ends the runtime. A thread that is running the runtime could not.
+/// this thread shuts the runtime down. A thread cannot do that while it is running the runtime.
 #[derive(Debug)]
 struct Inner {
     driver: Arc<RuntimeDriver>,
@@ -98,7 +98,7 @@ impl Runtime {
         Handle::try_current().is_ok()
     }
 
-    /// For starting tasks. Does not keep the runtime running.
+    /// Returns a handle for spawning tasks. It does not keep the runtime running.
     pub(super) fn handle(&self) -> &Handle {
         self.0.driver.handle()
     }

@@ -14,10 +14,10 @@ use tokio::runtime::Handle;
 use super::per_process::PerProcess;
 use crate::sync::locked;
 
-/// As much as a program's main thread usually has, because callbacks run on these threads.
+/// The stack size of the library's threads. It equals that of a typical main thread, because callbacks run on them.
 const STACK_SIZE: usize = 8 << 20;
 
-/// The threads that may still run.
+/// The threads that the library has started and that may not have exited yet.
 static THREADS: PerProcess<Mutex<Vec<JoinHandle<()>>>> = PerProcess::new();
 
 /// Starts a thread that blocks the application's signals.
@@ -35,8 +35,8 @@ pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'st
     Ok(())
 }
 
-/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or the time
-/// is over. The caller must have asked them to exit.
+/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or `limit`
+/// has elapsed. The caller must have asked them to exit.
 pub fn wait_for_threads(limit: Duration, may_end: impl Fn() -> bool) {
     const CHECK_INTERVAL: Duration = Duration::from_micros(200);
     let began = Instant::now();
@@ -61,7 +61,7 @@ thread_local! {
 }
 
 /// Blocks the application's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered
-/// then. Costs two system calls, and none inside another one.
+/// then. Costs two system calls, or none if it is nested in another `BlockedSignals`.
 #[derive(Debug)]
 #[must_use]
 pub struct BlockedSignals {
@@ -103,7 +103,7 @@ pub fn allow_signals<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Returns false if no [`BlockedSignals`] was in effect.
+/// Restores the application's signal mask. Returns false if no [`BlockedSignals`] was in effect.
 fn restore_host_mask() -> bool {
     // Taken first, because a pending signal's handler runs during the system call and may call the library.
     let Some(mask) = HOST_MASK.take() else { return false };

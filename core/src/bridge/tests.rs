@@ -143,7 +143,7 @@ fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
         unsafe { libc::_exit(code) };
     }
     let mut status = 0;
-    // SAFETY: `status` is ours; the child is ours.
+    // SAFETY: `status` is a local variable, and the child process was forked by this test.
     unsafe { libc::waitpid(pid, &mut status, 0) };
     assert_eq!(status, 0, "the child's exit status");
     assert!(owned.get("test").is_ok());

@@ -1,5 +1,5 @@
 //! Tells ThreadSanitizer in which order things happen. It cannot see this itself, because it only knows the locks of
-//! the C library, and Rust has its own.
+//! libc, and Rust has its own.
 //!
 //! A program that was compiled with `-fsanitize=thread` contains the two functions that are called here. In other
 //! programs this does nothing.
@@ -40,7 +40,7 @@ impl Annotation {
             self.address.store(address, Ordering::Relaxed);
         }
         if address != ABSENT {
-            // SAFETY: this is the type of both functions. They only use the address of the object as its name.
+            // SAFETY: this is the type of both functions. They only use the address of the object as an identifier.
             unsafe {
                 let function = std::mem::transmute::<usize, extern "C" fn(*const c_void)>(address);
                 function(from_ref(object).cast());

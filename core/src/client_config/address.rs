@@ -86,8 +86,8 @@ pub(super) fn parse_all(endpoints: &[String], tls_is_set: bool, problems: &mut V
         problems.push("endpoints: must not be empty".to_string());
     }
     let mut addresses: Vec<Address> = Vec::with_capacity(endpoints.len());
-    // One string may list several endpoints, with commas as in ETCDCTL_ENDPOINTS or with semicolons as other libraries
-    // have them. A string with an @ is not split: it is refused as a whole, and a password that contains a separator
+    // One string may list several endpoints, with commas as in ETCDCTL_ENDPOINTS or with semicolons as in other
+    // libraries. A string with an @ is not split: it is refused as a whole, and a password that contains a separator
     // must not be taken for an endpoint and printed.
     let each = endpoints.iter().enumerate().flat_map(|(index, text)| {
         let several = if text.contains('@') { vec![text.as_str()] } else { text.split([',', ';']).collect() };

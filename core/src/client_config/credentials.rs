@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-/// A larger file is not a password.
+/// The maximum size of a password file. A larger file is refused.
 const MAX_FILE_BYTES: usize = 4096;
 
 #[derive(Clone)]
@@ -19,12 +19,12 @@ pub(crate) struct Credentials {
 #[derive(Clone)]
 pub(crate) enum Password {
     Given(Zeroizing<String>),
-    /// Read for each authentication.
+    /// A file that is read again for each authentication.
     File(PathBuf),
 }
 
 impl Password {
-    /// The same password, also after the program has changed its directory.
+    /// Makes the path of a password file absolute, so that it stays valid if the working directory changes.
     pub(crate) fn with_absolute_paths(self) -> Self {
         match self {
             Self::File(path) => Self::File(std::path::absolute(&path).unwrap_or(path)),
@@ -32,7 +32,7 @@ impl Password {
         }
     }
 
-    /// The password as it is now.
+    /// Returns the current password, which is read from its file if it has one.
     ///
     /// # Errors
     /// Why its file cannot be used.
@@ -56,7 +56,7 @@ pub(super) fn read_file(path: &Path) -> Result<Zeroizing<String>, String> {
     if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
         return Err("password_file: is not a file".to_owned());
     }
-    // Large enough, so that growing leaves no copy behind.
+    // Allocated in advance, because a reallocation would leave a copy of the password in freed memory.
     let mut content = Zeroizing::new(Vec::with_capacity(2 * MAX_FILE_BYTES));
     let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut content));
     if read.map_err(unreadable)? > MAX_FILE_BYTES {

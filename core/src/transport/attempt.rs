@@ -20,14 +20,14 @@ pub(super) struct Attempt {
     /// Whether to prefer the endpoint that serves the watches.
     at_stream_endpoint: bool,
     target: Mutex<Option<AttemptTarget>>,
-    /// When the endpoint was suspected first, in nanoseconds of the clock of [`BootTime`]. 0 if it was not.
+    /// When `suspect` was first called, in nanoseconds of the clock of [`BootTime`]. 0 if it was never called.
     suspected: AtomicU64,
     /// The number of parts of the response received so far, and the number at the last check.
     progress: AtomicU32,
     seen_progress: AtomicU32,
 }
 
-/// The endpoint that an attempt went to, and the token it carried.
+/// The endpoint that an attempt went to, and the version of the auth token that it carried.
 #[derive(Clone)]
 pub(super) struct AttemptTarget {
     pub(super) endpoint: Arc<Endpoint>,

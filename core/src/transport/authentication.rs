@@ -1,4 +1,4 @@
-//! Gets the user's token from etcd, and renews it when etcd refuses it.
+//! Gets the user's auth token from etcd, and renews it when etcd refuses it.
 
 use zeroize::Zeroizing;
 
@@ -37,8 +37,8 @@ impl Transport {
         self.0.router.shared.tokens.set_password(Password::Given(password))
     }
 
-    /// The error if a watch was cancelled because of its token: create the watch on a new stream, after renewing the
-    /// token if the error is `Unauthenticated`.
+    /// Returns an error if `reason` says that a watch was cancelled because of its auth token. The caller must then
+    /// create the watch on a new stream, after renewing the token if the error is `Unauthenticated`.
     pub(crate) fn stale_token_error(&self, reason: &str) -> Option<Error> {
         // A user that is identified by a certificate has no token, and only needs to try again.
         let needs_token = self.has_user() || !error_class::is_old_revision(reason);
@@ -52,7 +52,7 @@ impl Transport {
             async move { transport.authenticate(op, user).await }
         };
         let Inner { router, tasks, .. } = &*self.0;
-        // Boxed, because this is rare, and the future of every request would have room for it.
+        // Boxed, because this is rare, and it would otherwise enlarge the future of every request.
         Box::pin(router.shared.tokens.renew(op, seen, deadline, tasks, authenticate)).await
     }
 

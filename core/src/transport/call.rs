@@ -1,4 +1,4 @@
-//! One unary request, as the rest of the library sends it: with retries, a new token where necessary, and metrics.
+//! One unary request, as the rest of the library sends it: with retries, a new auth token where necessary, and metrics.
 //!
 //! When several requests are refused with the same stale token, the token is renewed once.
 
@@ -21,8 +21,8 @@ use crate::wire::{Method, Request};
 const MAX_RENEWALS: u32 = 5;
 const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
 
-/// After this many attempts that failed because permissions changed, there is a pause before the next one. Before, the
-/// request is sent again at once, as etcd's own client does.
+/// After this many attempts that failed because permissions changed, there is a pause before the next one. Until then,
+/// the request is sent again at once, as etcd's own client does.
 const IMMEDIATE_ATTEMPTS: u32 = 5;
 const AUTH_CHANGE_PAUSE: Duration = Duration::from_millis(5);
 
@@ -85,7 +85,7 @@ impl Transport {
             let renewed = self.renew_token(call.op, seen, call.deadline).await;
             renewed.map_err(|error| error.or_key(call.key).with_maybe_applied(policy.maybe_applied(0)))?;
             if renewals > 0 {
-                // Not before the renewal, because it is the new token that all members must learn.
+                // The pause comes after the renewal, because it gives all members time to learn the new token.
                 let pause = sleep(jittered(RENEWAL_PAUSE * (1 << renewals)));
                 call.deadline.limit(pause).await.map_err(|_| call.server_error(&status, policy.maybe_applied(0)))?;
             }

@@ -12,18 +12,19 @@ use super::http2::connection::Connection;
 use super::http2::grpc::PREFIX;
 use crate::wire::{StatusRequest, TxnRequest};
 
-/// Both responses are a header and a few numbers.
+/// The size limit for the status and transaction responses in `ask`. Each has only a header and a few small fields.
 const MAX_RESPONSE: usize = 64 << 10;
 
-/// The protobuf keys of field 1 as a message and as an integer. Each response of etcd begins with its header, and that
-/// with the cluster id.
+/// The protobuf tags of field 1 as a nested message and as a varint. Field 1 of each etcd response is the response
+/// header, and field 1 of that header is the cluster id.
 const HEADER: u8 = 0x0a;
 const CLUSTER_ID: u8 = 0x08;
 
-/// The gRPC prefix, two keys, the length of the header, and an integer of 64 bits.
+/// The most bytes needed to read the cluster id: the gRPC prefix, two protobuf tags and the length of the header (one
+/// byte each), and a varint of up to 10 bytes.
 const MAX_START: usize = PREFIX + 3 + 10;
 
-/// The response of a proxy, or of a member that does not serve requests.
+/// A temporary error returned by a proxy, or by a member that cannot serve requests at the moment.
 #[derive(Debug, thiserror::Error)]
 #[error("no etcd serves requests there: {0}")]
 pub(super) struct Refused(String);
@@ -54,7 +55,7 @@ pub(super) fn of_response(response: &[u8]) -> u64 {
     of_start(response).unwrap_or(UNKNOWN_CLUSTER)
 }
 
-/// None if `start` ends before the id does.
+/// Reads the cluster id from the first bytes of an encoded response. None if `start` is too short to contain it.
 fn of_start(start: &[u8]) -> Option<u64> {
     match start {
         [] | [HEADER] | [HEADER, 1..0x80] => None,
@@ -71,7 +72,8 @@ pub(super) struct StreamStart {
 }
 
 impl StreamStart {
-    /// Returns the id once, with the part that completes it. The first message is not complete before that part.
+    /// Takes the next part of the stream. Returns the cluster id once, when its last byte arrives. This is never later
+    /// than the end of the first message.
     pub(super) fn read(&mut self, part: &[u8]) -> Option<u64> {
         if self.is_over {
             return None;

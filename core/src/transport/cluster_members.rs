@@ -64,8 +64,8 @@ impl Transport {
         Ok(Advertised { cluster_id: cluster_id(&list), addresses })
     }
 
-    /// The addresses of the URLs that have the client's scheme. The user chose it: a member that advertises an http://
-    /// address must never cause credentials to be sent without TLS.
+    /// Parses the URLs and keeps those with the scheme (http or https) that the user configured: a member that
+    /// advertises an http:// address must never cause credentials to be sent without TLS.
     pub(super) fn usable<'a, C: FromIterator<Address>>(&self, urls: impl IntoIterator<Item = &'a String>) -> C {
         let tls = self.uses_tls();
         urls.into_iter()
@@ -75,8 +75,8 @@ impl Transport {
     }
 
     /// The advertised addresses at which members of this cluster respond. Those already in use are not queried. A
-    /// member that advertises `localhost` leads clients on other machines to whatever etcd runs there. Warns once of
-    /// each address in `foreign`.
+    /// member that advertises `localhost` leads clients on other machines to whatever etcd runs there. Logs one warning
+    /// for each address of another cluster; `foreign` remembers these addresses.
     async fn confirmed(
         &self,
         Advertised { cluster_id, mut addresses }: Advertised,
@@ -145,7 +145,7 @@ pub(super) async fn ask_host<R: Request>(
     Ok(select_ok(sockets.into_iter().map(ask)).await?.0)
 }
 
-/// 0 if the response does not name a cluster. That of etcd's gRPC proxy does not.
+/// The cluster id in the response, or 0 if it has none, as in the responses of etcd's gRPC proxy.
 fn cluster_id(list: &PbMemberListResponse) -> u64 {
     list.header.as_ref().map_or(0, |header| header.cluster_id)
 }

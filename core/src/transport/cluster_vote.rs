@@ -10,18 +10,18 @@ use std::time::Duration;
 
 use crate::time::BootTime;
 
-/// The id of a response that names no cluster.
+/// The cluster id that is used for a response that contains none.
 pub(super) const UNKNOWN_CLUSTER: u64 = 0;
 
-/// How long the first response waits for the other addresses, unless a majority is certain earlier.
+/// How long the decision waits for the other addresses after the first response, unless a majority is certain earlier.
 const MAX_START_WAIT: Duration = Duration::from_millis(500);
 
-/// For how long, and on how many connections in a row, an address must report another cluster before that counts. A
-/// load balancer with one member of another cluster leads some of them to our cluster.
+/// For how long, and on how many connections in a row, an address must report another cluster before that counts. If
+/// only one backend of a load balancer belongs to another cluster, some of these connections still reach ours.
 const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 const REPLACEMENT_REPORTS: u32 = 6;
 
-/// The result of counting.
+/// The result of counting the votes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// Count again at this time, or after the next report.
@@ -34,6 +34,7 @@ pub(super) enum Outcome {
     Replaced { old: u64, new: u64 },
 }
 
+/// What one endpoint has reported about its cluster.
 #[derive(Clone, Copy, Debug, Default)]
 struct Voter {
     /// Endpoints that resolve to the same address have one vote.
@@ -54,6 +55,7 @@ impl Voter {
         self.reported.and(self.id).filter(|id| *id != UNKNOWN_CLUSTER)
     }
 
+    /// The vote, if the address has reported it for long enough and often enough to replace our cluster.
     fn lasting_vote(&self) -> Option<u64> {
         let has_lasted = self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last);
         self.vote().filter(|_| has_lasted && self.reports >= REPLACEMENT_REPORTS)
@@ -88,6 +90,7 @@ impl ClusterVote {
         self.voters.insert(address, Voter::default());
     }
 
+    /// Records the socket address of an endpoint, so that endpoints with the same one share a vote.
     pub(super) fn locate(&mut self, address: u32, socket: Option<SocketAddr>) {
         // All hosts of the simulation have the port 0.
         self.voters.entry(address).and_modify(|voter| voter.socket = socket.filter(|socket| socket.port() != 0));
@@ -120,6 +123,7 @@ impl ClusterVote {
         }
     }
 
+    /// Counts the votes: chooses our cluster if there is none yet, or else checks whether it was replaced.
     pub(super) fn count(&mut self, now: BootTime) -> Outcome {
         match self.chosen {
             Some(old) if old != UNKNOWN_CLUSTER => match self.successor(old) {
@@ -155,6 +159,7 @@ impl ClusterVote {
         Outcome::Chosen(id)
     }
 
+    /// The cluster that replaces `old`: no address reports `old` any more, and the other one has a lasting majority.
     fn successor(&self, old: u64) -> Option<u64> {
         if self.voters.values().any(|voter| voter.vote() == Some(old)) {
             return None;

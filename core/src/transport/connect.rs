@@ -1,9 +1,9 @@
 //! Connecting: builds the transport and checks, within the dial timeout, that etcd answers and accepts the user.
 //!
-//! All endpoints are probed at once, and one healthy endpoint is enough. A silent one causes a delay of half a second,
-//! and only if its cluster id could change which cluster has the majority. Then the user is authenticated. A final read
-//! with the user's permissions reveals any other refusal. A lazy client does the same in the background and repeats it
-//! until it succeeds.
+//! All endpoints are probed at once, and one healthy endpoint is enough. An endpoint that does not respond causes a
+//! delay of half a second, and only if its cluster id could change which cluster has the majority. Then the user is
+//! authenticated. A final read with the user's permissions reveals any other refusal. A lazy client does the same in
+//! the background and repeats it until it succeeds.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
@@ -27,7 +27,8 @@ use crate::wire::RangeRequest;
 
 const OP: &str = "client.connect";
 
-/// An Authenticate takes 60–80 ms of bcrypt, and longer when many clients authenticate at once.
+/// The minimum timeout for getting an auth token. An Authenticate request takes 60–80 ms of bcrypt, and longer when
+/// many clients authenticate at once.
 const MIN_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pause between a lazy client's attempts to connect. Each failed attempt is logged.
@@ -110,6 +111,7 @@ impl Transport {
         }
     }
 
+    /// Waits for a healthy endpoint, authenticates the user, and checks with a read that etcd accepts requests.
     async fn verify(&self, dial_timeout: Duration) -> Result<()> {
         let deadline = Deadline::after(dial_timeout);
         self.wait_for_healthy_endpoint(dial_timeout, deadline).await?;
@@ -117,7 +119,7 @@ impl Transport {
         self.read_probe_key(deadline).await
     }
 
-    /// Adds the cause to an error about a deadline if no endpoint can be reached.
+    /// If no endpoint is healthy, adds the failures of the endpoints to a timeout error as its cause.
     pub(crate) fn expired(&self, error: Error) -> Error {
         let endpoints = self.endpoints();
         if endpoints.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {
@@ -160,7 +162,8 @@ impl Transport {
             }
             let failures: Vec<_> = endpoints.iter().filter_map(|endpoint| endpoint.failure()).collect();
             let causes: Vec<_> = failures.iter().map(|failure| failure.message.as_str()).collect();
-            // A network may recover; an invalid certificate stays invalid, and two clusters stay two.
+            // A network may recover; waiting does not help with an invalid certificate or with endpoints of different
+            // clusters.
             let is_permanent = failures.len() == endpoints.len() && failures.iter().all(|failure| failure.is_permanent);
             if is_permanent {
                 return Err(Error::new(ErrorKind::Unavailable, OP)

@@ -48,9 +48,10 @@ pub(super) struct Endpoint {
     health: Mutex<Health>,
     /// A copy of the health state, read by every request without a lock.
     state: AtomicU8,
+    /// Wakes the probe task when the time of the next probe has changed.
     wake: Notify,
     has_answered: AtomicBool,
-    /// When the last probe began that was answered, in nanoseconds of the clock of [`BootTime`].
+    /// The start time of the last successful probe, in nanoseconds of the clock of [`BootTime`].
     alive: AtomicU64,
     /// The cause of the last failed probe.
     failure: Mutex<Option<Failure>>,
@@ -136,7 +137,7 @@ impl Endpoint {
         locked(&self.failure).clone()
     }
 
-    /// `in_use`: the endpoint of the client's streams.
+    /// Returns the status of this endpoint. `in_use` is the endpoint that the client's streams use.
     pub(super) fn status(&self, in_use: Option<EndpointId>) -> EndpointStatus {
         EndpointStatus {
             address: self.address.to_string(),
@@ -177,8 +178,8 @@ impl Endpoint {
         }
     }
 
-    /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. What is in
-    /// flight on the current one continues.
+    /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. Requests
+    /// in flight on the current connection continue.
     pub(super) fn replace_connection(&self, class: TrafficClass) {
         self.connections.rcu(|connections| connections.with(class, self.connector.connection(class)));
     }
@@ -266,7 +267,7 @@ impl Endpoint {
         self.shared.cluster.record(|vote| match verdict {
             Verdict::Alive | Verdict::NoQuorum => vote.confirmed(self.id.0, BootTime::now()),
             Verdict::Unreachable | Verdict::Silent => vote.failed(self.id.0, BootTime::now()),
-            // The connection has reported the id.
+            // The cluster id was already recorded when the connection was checked.
             Verdict::OtherCluster => {}
         });
         let is_permanent = is_permanent || (self.address.is_tls() && failure::is_refused_handshake(&cause));
@@ -340,7 +341,8 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// Admits connections that reach our cluster. Warns of each other cluster once.
+/// Returns the check that accepts a new connection only if it reaches our cluster. It warns once about each other
+/// cluster.
 fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> Admission {
     let context = Arc::new((address.clone(), Arc::clone(shared), AtomicU64::new(0)));
     Arc::new(move |connection| {

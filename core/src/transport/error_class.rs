@@ -52,7 +52,9 @@ impl ErrorClass {
     }
 }
 
+/// A temporary failure after which it is unknown whether the request was applied.
 const UNKNOWN: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Unknown, RetryAction::Again);
+/// A temporary refusal: nothing was applied, and a retry may succeed.
 const NOT_NOW: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Refused, RetryAction::Again);
 const STALE_TOKEN: ErrorClass =
     ErrorClass::new(ErrorKind::Unauthenticated, SendOutcome::Refused, RetryAction::NewToken);
@@ -151,7 +153,7 @@ pub(super) fn is_leader_error(text: &str) -> bool {
     text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == NOT_NOW)
 }
 
-/// The limit that the request has exceeded, if it was refused because of its size.
+/// A description of the size limit that the request has exceeded, if it was refused because of its size.
 pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
     let vote_of = |words| status.message().contains(words);
     if vote_of(TOO_LARGE_FOR_PROXY) {
@@ -171,12 +173,13 @@ pub(super) fn is_proxy_error(status: &Status) -> bool {
     }
 }
 
-/// Proxies that know gRPC, such as Envoy, send their errors as a gRPC status. `text` is none of [`MESSAGES`].
+/// Whether the status comes from a gRPC-aware proxy such as Envoy, which sends its own errors as a gRPC status. `text`
+/// must match no entry of [`MESSAGES`].
 fn is_code_of_proxy(code: Code, text: &str) -> bool {
     match code {
         Code::Unavailable | Code::PermissionDenied | Code::Unauthenticated => !text.contains("etcdserver: "),
         Code::Unimplemented => text.is_empty(),
-        // Or the proxy truncated the response.
+        // A proxy has sent a response without a gRPC status, or has truncated etcd's response.
         Code::Unknown => text.contains("grpc-status header missing"),
         _ => false,
     }

@@ -79,7 +79,7 @@ impl Transport {
         self.0.router.shared.tokens.username()
     }
 
-    /// The time until the current cluster is replaced.
+    /// Returns a handle that reports when the current cluster is replaced by another one.
     pub(crate) fn cluster_epoch(&self) -> ClusterEpoch {
         self.0.router.shared.cluster.epoch()
     }
@@ -106,7 +106,7 @@ impl Transport {
             let id = EndpointId(self.0.next_id.fetch_add(1, Ordering::Relaxed));
             Endpoint::new(id, address, target, Arc::clone(&self.0.router.shared))
         };
-        // All exist before the first is probed, because they choose the cluster together.
+        // All endpoints are created before the first is probed, because they choose the cluster together.
         let added: Vec<_> = targets.map(create).collect();
         self.0.router.picker.add(&added);
         for endpoint in &added {

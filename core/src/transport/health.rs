@@ -80,17 +80,18 @@ pub(super) enum Change {
     DisconnectAgain,
 }
 
-/// How long a member may be without a quorum before it is marked down. A leader election is over by then. It is still
-/// before etcd itself ends the streams of a partitioned member, which it does after three election timeouts.
+/// How long a member may be without a quorum before it is marked down. A leader election is over by then, but etcd
+/// itself has not yet ended the streams of a partitioned member, which it does after three election timeouts.
 const NO_QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The pause after a failed probe. It doubles after each further failure, up to `MAX_PAUSE`.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// Cancelled requests cause at most one probe in this interval.
 const DROP_PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The first probe must finish quickly. Later ones allow for a slow network.
+/// The timeout of the first probe is short. It doubles after each failed probe, to allow for a slow network.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -162,8 +163,8 @@ impl Health {
         self.failures = self.failures.saturating_add(1);
     }
 
-    /// Applies the result of a probe. `spread` in 0..1 varies the pauses, so that many clients do not probe at the
-    /// same time. `has_alternative` says whether another endpoint is healthy.
+    /// Applies the result of a probe. `spread` in 0..1 varies the pauses by ±25 % (jitter), so that many clients do not
+    /// probe at the same time. `has_alternative` says whether another endpoint is healthy.
     pub(super) fn apply_verdict(
         &mut self,
         verdict: Verdict,
@@ -199,6 +200,7 @@ impl Health {
     }
 }
 
+/// Returns `first` doubled `times` times, but at most `limit`.
 fn doubled(first: Duration, times: u32, limit: Duration) -> Duration {
     first.saturating_mul(1 << times.min(16)).min(limit)
 }

@@ -26,7 +26,7 @@ impl Transport {
     /// Starts using `addresses`.
     ///
     /// # Errors
-    /// An address is not valid for a connection. None was added then.
+    /// One of the addresses is not valid for a connection. In that case no address is added.
     pub(super) fn add_addresses(&self, addresses: &[Address]) -> Result<(), tower::BoxError> {
         let targets = addresses.iter().map(|address| self.0.connection_settings.target(address));
         let targets = targets.collect::<Result<Vec<_>, _>>()?;
@@ -38,7 +38,7 @@ impl Transport {
         Ok(())
     }
 
-    /// Runs until the endpoints of the name are removed.
+    /// Looks up the host name of `first`, and again after failures. Runs until the endpoints of the name are removed.
     async fn follow_name(self, first: Arc<Endpoint>) {
         let name = first.address().clone();
         let mut endpoints = vec![first];
@@ -89,7 +89,7 @@ impl Transport {
         let mut new = found.iter().filter(is_new).take(room).copied();
         let own = if is_located { None } else { new.next() };
         let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().at(socket))));
-        // Only now, so that its response does not choose the cluster before the other addresses are known.
+        // `first` gets its address last, so that its response cannot decide the cluster vote before the others exist.
         if let Some(socket) = own {
             first.locate(socket);
         }

@@ -10,11 +10,11 @@ use crate::time::{BootTime, jittered, sleep_until};
 /// After this long without any response, one endpoint is probed.
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// If that one has not answered by then, all others are.
+/// If the probed endpoint has not answered within this time, all other healthy endpoints are probed too.
 const OTHERS_DELAY: Duration = Duration::from_secs(1);
 
 impl Transport {
-    /// Runs until the client closes. Endpoints that are not healthy are probed anyway.
+    /// Runs until the client closes. Skips endpoints that are not healthy, because their own tasks already probe them.
     pub(super) async fn probe_while_idle(self) {
         let mut probed_at = BootTime::now();
         loop {

@@ -15,7 +15,7 @@ use super::retry_policy::{CallKind, MAX_ATTEMPTS};
 /// tracking which one was woken.
 pub(super) struct InFlightAttempts<'a, F> {
     attempts: Vec<InFlightAttempt<F>>,
-    /// Set when this is dropped after an attempt was sent.
+    /// Set to true on drop if one of the remaining attempts was sent.
     sent: Option<&'a AtomicBool>,
 }
 
@@ -66,7 +66,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.iter().any(|attempt| attempt.attempt.has_progressed())
     }
 
-    /// Whether the endpoints have not answered probes either, or only on other connections.
+    /// Whether, for every attempt, the endpoint has not answered a probe either, or the connection was replaced.
     pub(super) fn are_unresponsive(&self) -> bool {
         self.attempts
             .iter()
@@ -84,7 +84,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
             && self.attempts.len() >= MAX_ATTEMPTS as usize
             && let Some(index) = self.attempts.iter().rposition(|attempt| attempt.attempt.is_connection_replaced())
         {
-            // The newest, because the oldest is answered first if etcd is only slow.
+            // Drops the newest such attempt, because the oldest is answered first if etcd is only slow.
             self.attempts.remove(index);
             return 1;
         }

@@ -172,6 +172,7 @@ async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Re
 /// The request stream that the connection reads.
 struct Ids {
     ids: mpsc::Receiver<i64>,
+    /// Signalled when the connection first polls this stream, which means that it has accepted the request.
     on_wire: Option<oneshot::Sender<()>>,
     end: Pin<Box<WaitForCancellationFutureOwned>>,
 }

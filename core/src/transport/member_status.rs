@@ -16,7 +16,7 @@ use crate::client_config::Address;
 use crate::time::Deadline;
 use crate::wire::{Request, StatusRequest};
 
-/// A faulty list of members must not cause any number of connections.
+/// The most addresses that are queried, so that a faulty member list cannot cause an unbounded number of connections.
 const MAX_ADDRESSES: usize = 64;
 
 impl Transport {
@@ -62,7 +62,8 @@ impl Transport {
         members.iter().map(|(id, _)| *id).zip(&advertised).map(response).collect()
     }
 
-    /// `socket`: that of an endpoint, which stands for one of the addresses of its host.
+    /// Queries the status at `socket`, the resolved address of an endpoint. Without it, tries all addresses of the
+    /// host.
     async fn status_at(&self, address: &Address, socket: Option<SocketAddr>) -> Result<PbStatusResponse, String> {
         let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
         let (token, request) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});

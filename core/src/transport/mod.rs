@@ -4,7 +4,7 @@
 //! A file uses only files that are listed above it.
 //! - `http2`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
-//! - `token`: the user's token, renewed once for all requests
+//! - `token`: the user's auth token, renewed once for all requests
 //! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and responses of others are
 //!   refused
 //! - `traffic_class`, `connection_set`: three connections per endpoint, one for each class of traffic
@@ -13,9 +13,9 @@
 //! - `stream_affinity`, `picker`: round robin for unary requests, one common endpoint for the streams of a client
 //! - `attempt`, `guarded_body`, `router`: the path of every request and stream. Picks an endpoint and a connection,
 //!   adds the token and `hasleader`, and tries the next endpoint if one did not take the request.
-//! - `handle`: [`Transport`], which a client has
+//! - `handle`: [`Transport`], the handle through which a client sends everything
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
-//! - `authentication`, `call`: the same with a new token, if etcd refuses the current one
+//! - `authentication`, `call`: renews the auth token if etcd refuses it, and sends the request again
 //! - `keep_alive_stream`, `watch_stream`: the raw streams
 //! - `idle_probe`: probes for a client that receives nothing from etcd
 //! - `host_names`: one endpoint for each address of a name

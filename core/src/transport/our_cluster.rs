@@ -25,8 +25,8 @@ pub(super) enum WrongCluster {
     Tie { found: u64, clusters: usize },
 }
 
-/// The time during which a client uses one cluster. The next cluster is not used while this value exists, so its owner
-/// can first mark everything in the old one as lost.
+/// Represents the period during which a client uses one cluster. The next cluster is not used while this value exists,
+/// so its owner can first mark everything in the old one as lost.
 pub(crate) struct ClusterEpoch(watch::Receiver<()>);
 
 impl ClusterEpoch {
@@ -81,7 +81,7 @@ impl OurCluster {
         locked(&self.state).vote.reported_by(address)
     }
 
-    /// Changes what is known about the addresses.
+    /// Applies `report` to the vote, and wakes the connections that wait for a decision.
     pub(super) fn record(&self, report: impl FnOnce(&mut ClusterVote)) {
         report(&mut locked(&self.state).vote);
         self.reported.notify_waiters();

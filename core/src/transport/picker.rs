@@ -16,6 +16,7 @@ use super::traffic_class::TrafficClass;
 
 pub(super) struct Picker {
     endpoints: ArcSwap<Vec<Arc<Endpoint>>>,
+    /// The round-robin counter for unary requests. It starts at a random value.
     turn: AtomicUsize,
     pub(super) affinity: StreamAffinity,
 }
@@ -59,6 +60,7 @@ impl Picker {
         self.best_from(at_stream_endpoint.unwrap_or_else(|| fastrand::usize(..1 << 16)), avoid)
     }
 
+    /// The first endpoint from index `start` on with the best health state, preferring those that are not in `avoid`.
     fn best_from(&self, start: usize, avoid: &[EndpointId]) -> Option<Arc<Endpoint>> {
         let endpoints = self.endpoints.load();
         let rank = |index: usize| match endpoints.get(index) {

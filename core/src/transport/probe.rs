@@ -27,8 +27,9 @@ use super::traffic_class::TrafficClass;
 use crate::time::Deadline;
 use crate::wire::RangeRequest;
 
-/// A connection that broke while idle fails only when it is used, and the next attempt makes a new one. The third
-/// attempt is for a TLS alert that arrives together with the request, which the client sees only as "broken pipe".
+/// How often a probe sends its read. A connection that broke while idle fails only when it is used, and the next
+/// attempt makes a new one. The third attempt is for a TLS alert that arrives together with the request, which the
+/// client sees only as "broken pipe".
 const TRIES: u32 = 3;
 
 /// The response holds a single key without its value.
@@ -85,8 +86,8 @@ impl<'a> Probe<'a> {
             tokio::time::sleep(timeout / 2).await;
             let result = self.run_on_new_connection(connector, &is_responding).await;
             if result.verdict == Verdict::Unreachable {
-                // The existing connections may stay silent for long, so they must be closed: not Unreachable, but
-                // Silent.
+                // The existing connections may stay silent for long, so they must be closed. Waiting for the timeout
+                // gives the verdict Silent, which closes them; Unreachable does not.
                 refusal.get_or_init(|| result.cause);
                 return std::future::pending().await;
             }
@@ -119,6 +120,7 @@ impl<'a> Probe<'a> {
         }
     }
 
+    /// Probes over a new connection. Sets `is_responding` if a serializable read, which needs no quorum, is answered.
     async fn run_on_new_connection(&self, connector: &Connector, is_responding: &AtomicBool) -> ProbeResult {
         let connection = connector.connection(TrafficClass::Unary);
         let mut with_quorum = pin!(self.ask(&connection, false));

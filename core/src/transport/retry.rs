@@ -65,7 +65,7 @@ impl Call<'_> {
 
 pub(super) enum Outcome {
     Response(Result<BytesMut>),
-    /// The server refused the request because of this token.
+    /// The server refused the request because the auth token of this version is stale.
     StaleToken(TokenVersion, Status),
 }
 

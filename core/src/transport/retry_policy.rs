@@ -10,13 +10,13 @@ use super::error_class::{ErrorClass, RetryAction, SendOutcome};
 /// What happens if the server receives a request twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CallKind {
-    /// Harmless: it changes nothing.
+    /// A second copy is harmless, because a read changes nothing.
     Read,
     /// A read that prefers the member that serves the watches, because that member has already seen their events.
     ReadAtStreamEndpoint,
-    /// Harmful: it is sent again only if it was certainly not applied.
+    /// A second copy is harmful, so the request is sent again only if it was certainly not applied.
     Write,
-    /// Harmless, because another copy changes nothing or can be undone: a grant with our own id, a revoke, a delete of
+    /// A write whose second copy changes nothing or can be undone: a lease grant with our own id, a revoke, a delete of
     /// one generation of a key. Copies may arrive after the call has ended, and the caller must allow for that.
     Repeatable,
 }
@@ -52,6 +52,7 @@ pub(super) struct RetryPolicy {
     kind: CallKind,
     in_flight: u32,
     failures: u32,
+    /// Whether an earlier attempt may have been applied.
     uncertain: bool,
 }
 
@@ -81,8 +82,9 @@ impl RetryPolicy {
         }
     }
 
-    /// Call this when no response came for a while. `withdrawn` attempts are reads that were dropped, or will never be
-    /// sent. `are_unresponsive` says that the endpoints of the others do not answer probes either.
+    /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: dropped
+    /// reads, or writes that will never be sent. `are_unresponsive` says that the endpoints of the others do not answer
+    /// probes either.
     pub(super) fn silent(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         match self.kind {

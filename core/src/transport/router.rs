@@ -1,9 +1,9 @@
 //! The path of every request: our own unary requests, those of `raw()`, and all streams.
 //!
-//! Picks a connection: the path of the method determines the traffic class, the health state the endpoint. Adds the
-//! token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint. Reports to
-//! the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a load
-//! balancer, that is the only way to another member.
+//! Picks a connection: the gRPC method determines the traffic class, and the health states determine the endpoint. Adds
+//! the auth token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint.
+//! Reports to the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a
+//! load balancer, that is the only way to another member.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -60,7 +60,7 @@ pub(super) fn channels(router: Arc<Router>) -> Channels {
     BoxCloneSyncService::new(tower::service_fn(route).map_err(BoxError::from))
 }
 
-/// `on_status` gets the message of the server's status, if it has one.
+/// Sends a stream or a request of `raw()`. `on_status` gets the message of the server's status, if it has one.
 ///
 /// Not an async function: its future would hold the original request as well as the one being sent.
 pub(super) fn route(
@@ -217,9 +217,10 @@ pub(super) fn never_sent(causes: &[(EndpointId, String)]) -> BoxError {
     Box::new(ConnectError::from(BoxError::from(format!("no endpoint could be reached: {}", causes.join("; ")))))
 }
 
-/// Reports to the endpoint what an error that it answered with says about its health.
+/// Handles an error response: gives the next stream a new connection, and reports a leader or proxy error as a failure
+/// of the endpoint.
 fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
-    // After any error: another cluster shows itself only by refusing our token.
+    // Done after any error, because a refused auth token may be the only sign that the stream reached another cluster.
     if class.is_stream() {
         endpoint.replace_connection(class);
     }

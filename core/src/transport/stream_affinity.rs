@@ -75,7 +75,7 @@ impl StreamAffinity {
         self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }
 
-    /// Returns when the preferred endpoint is not `endpoint`, still is not after `pause`, and answers renewals.
+    /// Returns when another endpoint than `endpoint` is preferred and answers renewals, both before and after `pause`.
     async fn wait_until_moved(&self, endpoint: EndpointId, pause: Duration) {
         let mut states = self.0.subscribe();
         let is_elsewhere = |state: &State| state.is_confirmed && state.endpoint != Some(endpoint);

@@ -1,4 +1,4 @@
-//! The user's token: one for the whole client, renewed by one task at a time.
+//! The user's auth token: one for the whole client, renewed by one task at a time.
 //!
 //! This module holds the token instead of etcd-client, so that streams, `raw()` and old clones all use the newest one.
 //! An Authenticate request costs the server 60–80 ms of bcrypt. So the token is renewed only when the server refuses
@@ -39,25 +39,27 @@ pub(super) enum Granted {
 
 /// How long no request authenticates after the server refused the user. The pause doubles after each further refusal.
 /// Otherwise a changed password would cost 80 ms of bcrypt per call, and many clients with watches would load the
-/// server permanently. Another password is tried at once.
+/// server permanently. A different password is tried without this pause.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(1);
 const MAX_REFUSAL_PAUSE: Duration = Duration::from_secs(30);
 
 pub(super) struct Tokens {
     current: ArcSwap<Token>,
     credentials: Option<std::sync::Mutex<Credentials>>,
-    /// The password that etcd has accepted last. A new one may be given to the client before etcd has it.
+    /// The password that etcd has accepted last. It is the fallback if the client gets a new password before it is
+    /// changed in etcd.
     accepted: std::sync::Mutex<Option<Zeroizing<String>>>,
     /// The last refusal. Locked while a renewal is in flight.
     refusal: Arc<Mutex<Option<Refusal>>>,
 }
 
-/// What an authentication sends.
+/// The user name and password of an Authenticate request.
 pub(super) struct Login {
     pub(super) name: String,
     pub(super) password: Zeroizing<String>,
 }
 
+/// A password that etcd has refused. Until `until`, renewals with that password return `error` without a request.
 struct Refusal {
     error: Error,
     password: Zeroizing<String>,

@@ -29,7 +29,8 @@ impl TrafficClass {
     }
 }
 
-/// Whether a request to this path carries the token. An Authenticate with a stale token would be refused because of it.
+/// Whether a request to this path carries the token. An Authenticate request does not, because etcd would refuse it if
+/// the token is stale.
 pub(super) fn wants_token(path: &str) -> bool {
     path != AuthenticateRequest::METHOD.path
 }

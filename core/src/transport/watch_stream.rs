@@ -86,7 +86,7 @@ impl WatchResponses {
     /// Safe: no response is lost.
     pub(crate) async fn message(&mut self) -> Result<Option<WatchResponse>> {
         let message = self.messages.message().await;
-        // What has arrived so far belongs to this message.
+        // Resets the progress marker, because the data that has arrived so far belongs to this message.
         self.attempt.has_progressed();
         message.map_err(|status| error_class::into_error(OP, &[], &status))
     }
@@ -104,7 +104,7 @@ pub(crate) struct StreamPlacement {
 }
 
 impl StreamPlacement {
-    /// The token that the stream was opened with. It does not change while the stream is open.
+    /// The version of the auth token that the stream was opened with. It does not change while the stream is open.
     pub(crate) fn token(&self) -> Option<TokenVersion> {
         self.attempt.target().map(|target| target.token)
     }

@@ -81,7 +81,7 @@ impl Message for RawMessage {
         Ok(())
     }
 
-    /// Only for a field of another message, which this never is.
+    /// Required by the trait, but only called for a message nested in another one, which a `RawMessage` never is.
     fn merge_field(
         &mut self,
         tag: u32,

@@ -10,7 +10,7 @@ pub(crate) struct LeaseKeepAliveRequest {
     pub(crate) id: i64,
 }
 
-/// Its header is not decoded.
+/// The response to a keep-alive request. The response header is not decoded.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct LeaseKeepAliveResponse {
     #[prost(int64, tag = "2")]
@@ -77,8 +77,8 @@ impl WatchRequest {
         Self { progress: Some(()), ..Self::default() }
     }
 
-    /// A creation that etcd refuses, because the range is empty. For the start revision, etcd 3.7 refuses it even
-    /// before it looks at the token.
+    /// A create request that etcd refuses, because its range is empty. Because of the negative start revision, etcd 3.7
+    /// refuses it even before it checks the auth token.
     pub(crate) fn empty_watch() -> Self {
         Self::create(0, b"0", b"0", -1, false)
     }

@@ -2,7 +2,7 @@ use tokio::time::{Instant, advance};
 
 use super::*;
 
-/// Runs once for this time, and returns the pause after it.
+/// Simulates one run of a task that lasts for the given duration, and returns the pause that follows it.
 async fn pause_after(backoff: &mut RestartBackoff, run: Duration) -> Duration {
     backoff.begin();
     advance(run).await;

@@ -1,4 +1,5 @@
-//! Decides which thread runs the runtime: the driver thread, or an application thread that waits for a result.
+//! Decides which thread runs the runtime: the driver thread, or an application thread that waits for a result. To run
+//! the runtime means to call its `block_on`, which polls all its tasks, timers and I/O.
 //!
 //! A request is fastest if the waiting thread itself reads the response from the connection. Then no other thread must
 //! be woken to send the request or to pass on the response. So if only one thread is waiting, it runs the runtime,
@@ -27,7 +28,8 @@ use crate::time::Deadline;
 /// stopped, the runtime may be stalled for at most two of these intervals.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
-/// A turn lasts about 10 ms. Most requests are answered by then, and need no thread switch.
+/// Limits a turn, the time for which an application thread runs the runtime, to about 10 ms. Most requests are answered
+/// by then, and need no thread switch.
 const MAX_CHECKS_PER_TURN: u32 = 5;
 
 /// An application thread takes over only after this many waits in a row during which no other thread was waiting. When

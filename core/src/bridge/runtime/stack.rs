@@ -42,7 +42,7 @@ fn bounds() -> Option<Range<usize>> {
 
 #[cfg(target_vendor = "apple")]
 fn bounds() -> Option<Range<usize>> {
-    // SAFETY: both only read what the thread knows of itself.
+    // SAFETY: both calls only read attributes of the calling thread, whose handle is valid.
     let (end, size) = unsafe {
         let thread = libc::pthread_self();
         (libc::pthread_get_stackaddr_np(thread).addr(), libc::pthread_get_stacksize_np(thread))

@@ -19,14 +19,14 @@ use crate::sync::locked;
 
 const HTTP2: &[u8] = b"h2";
 
-/// TLS for all endpoints of a client.
+/// The TLS configuration that all endpoints of a client share.
 #[derive(Clone)]
 pub(crate) struct TlsMaterial {
     renewable: Arc<Renewable>,
     server_name: Option<ServerName<'static>>,
 }
 
-/// TLS to one endpoint.
+/// The TLS configuration for one endpoint, with the server name to verify.
 #[derive(Clone)]
 pub(crate) struct Tls {
     renewable: Arc<Renewable>,
@@ -61,7 +61,7 @@ impl Documents {
 }
 
 impl TlsMaterial {
-    /// TLS to this host, given without brackets.
+    /// Returns the TLS configuration for `host`. An IPv6 address must be given without brackets.
     pub(crate) fn to(&self, host: &str) -> Result<Tls, String> {
         let server_name = match &self.server_name {
             Some(name) => name.clone(),
@@ -96,7 +96,8 @@ impl Renewable {
         let files = [&this.config.ca, &this.config.cert, &this.config.key];
         if files.iter().any(|pem| pem.as_ref().and_then(Pem::file).is_some()) {
             let renewable = Arc::clone(this);
-            // A file may be on a slow network. If the runtime cannot run the task, the current connector is used.
+            // A file may be on a slow network file system. If the runtime cannot run the task, the current connector is
+            // used.
             match tokio::task::spawn_blocking(move || renewable.renew()).await {
                 Ok(Ok(true)) => tracing::info!("certificates were renewed: new connections use them"),
                 Ok(Err(why)) => {
@@ -108,7 +109,7 @@ impl Renewable {
         locked(&this.current).connector.clone()
     }
 
-    /// Whether the files have changed and the new content is used from now on.
+    /// Reads the files again. Returns true if they have changed; their new content is then used from now on.
     ///
     /// # Errors
     /// Why the new content cannot be used.
@@ -142,7 +143,7 @@ impl TlsConfig {
         (problems.len() == before).then_some(TlsMaterial { renewable, server_name })
     }
 
-    /// The same settings, for files that are read again later.
+    /// The same settings with absolute paths, because the files are read again later.
     fn with_absolute_paths(&self) -> Self {
         let with_absolute_paths = |pem: &Option<Pem>| pem.as_ref().map(Pem::with_absolute_paths);
         let server_name = self.server_name.clone();
@@ -164,7 +165,7 @@ impl TlsConfig {
 
     fn connector(&self, documents: Documents, problems: &mut Vec<String>) -> Option<TlsConnector> {
         let mut note = |field: &str, why: String| problems.push(format!("tls{field}: {why}"));
-        // What is wrong with the content of a document, with the name of its file.
+        // Appends the name of a document's file to a message about its content.
         let about = |pem: &Option<Pem>, why: String| match pem.as_ref().and_then(Pem::file_name) {
             Some(file) => format!("{why}: {file}"),
             None => why,
@@ -198,8 +199,8 @@ impl TlsConfig {
         let verifier = ServerVerifier::new(provider.clone(), roots?, given?).map_err(|why| note("", why)).ok()?;
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|error| note("", error.to_string())).ok()?;
-        // rustls calls this "dangerous" because a custom verifier may accept too much. This one is webpki's with two
-        // exceptions.
+        // rustls calls this "dangerous" because a custom verifier may accept too much. This one is webpki's verifier
+        // with the two exceptions that `verifier.rs` describes.
         let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let mut config = match identity {
             None => config.with_no_client_auth(),

@@ -21,7 +21,7 @@ impl Pem {
         }
     }
 
-    /// The same document, also after the program has changed its directory.
+    /// Makes the path of a file absolute, so that it stays valid if the working directory changes.
     pub(super) fn with_absolute_paths(&self) -> Self {
         match self.file().map(std::path::absolute) {
             Some(Ok(path)) => Pem::File(path),
@@ -56,6 +56,7 @@ impl Pem {
     }
 }
 
+/// Whether the "path" is PEM text instead of the name of a file.
 fn is_document(path: &Path) -> bool {
     path.as_os_str().as_encoded_bytes().windows(BEGIN.len()).any(|window| window == BEGIN)
 }

@@ -19,18 +19,19 @@ use rustls::pki_types::{
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
-/// The crypto provider that the program has installed, else ring, with P-521.
+/// Returns the crypto provider that the program has installed, or else ring. Adds support for P-521 to either.
 pub(super) fn provider() -> Arc<CryptoProvider> {
     static INSTALLED: OnceLock<Arc<CryptoProvider>> = OnceLock::new();
     static RING: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| with_p521(ring::default_provider()));
     match CryptoProvider::get_default() {
-        // A program installs one at most.
+        // A program can install a default provider only once, so the result can be cached.
         Some(installed) => INSTALLED.get_or_init(|| with_p521(CryptoProvider::clone(installed))).clone(),
         None => RING.clone(),
     }
 }
 
-/// Called at most twice per process, because rustls needs the algorithms to be `'static`.
+/// Adds P-521 to the provider. Called at most twice per process, because it leaks memory: rustls needs the algorithms
+/// to be `'static`.
 fn with_p521(mut provider: CryptoProvider) -> Arc<CryptoProvider> {
     let known = provider.signature_verification_algorithms;
     if !known.mapping.iter().any(|(scheme, _)| *scheme == SignatureScheme::ECDSA_NISTP521_SHA512) {

@@ -93,7 +93,7 @@ fn an_address_that_has_never_answered_does_not_prevent_that() {
 #[test]
 fn one_address_that_reaches_both_clusters_in_turn_stays_with_ours() {
     let mut vote = decided(1, 1);
-    // Many connections in a short time, and a few in a long time.
+    // Two cases: many connections in a short time, and a few in a long time.
     for (start, connections, pause) in [(1000, 20, 10), (2000, 5, 2000), (20_000, 5, 2000)] {
         for now in (0..connections).map(|connection| at(start + connection * pause)) {
             vote.answered(0, OTHER, now);

@@ -14,7 +14,7 @@ use h2::{Ping, PingPong};
 use super::grpc;
 use super::target::Target;
 
-/// The usual method for this purpose. A server without it also answers.
+/// gRPC's standard health check. A server that does not implement it answers with an error, which is enough here.
 const METHOD: &str = "/grpc.health.v1.Health/Check";
 /// The frame of an empty message.
 const MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
@@ -52,7 +52,7 @@ impl Check {
         let (response, mut stream) = requests.ready().await?.send_request(head, false)?;
         stream.send_data(MESSAGE, true)?;
         match response.await {
-            // The server has refused this request alone.
+            // A stream reset by the server is not a failure: it affects only this request, and the connection works.
             Err(error) if !(error.is_remote() && error.is_reset()) => Err(error),
             _ => Ok(()),
         }

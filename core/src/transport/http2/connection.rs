@@ -119,7 +119,7 @@ impl Connection {
         is_open: bool,
     ) -> Result<Option<AbortOnDropHandle<()>>, BoxError> {
         if !is_open && poll_fn(|cx| poll_capacity(&mut stream, cx)).await.is_err() {
-            // The response contains the reason.
+            // The stream has ended. The caller gets the reason from the response.
             return Ok(None);
         }
         let mut upload = match message.take().ok_or("the request was withdrawn")? {
@@ -171,7 +171,8 @@ impl Connection {
         }
     }
 
-    /// The admission runs in its own task, so that a caller that stops waiting does not end it for the others.
+    /// Starts to connect. The admission check runs in its own task, so that a caller that stops waiting does not end it
+    /// for the others.
     fn dial(&self) -> watch::Receiver<Dialled> {
         let Some(admission) = self.0.admission.clone() else { return dial(&self.0.target) };
         let (admitted_tx, admitted) = watch::channel(None);
@@ -181,7 +182,7 @@ impl Connection {
                 outcome = admission(candidate.clone()) => outcome,
                 () = admitted_tx.closed() => return,
             };
-            // Without dialling again: only the connection that has answered last is admitted.
+            // Takes the connection that passed the check. Dialling again could yield one that was not checked.
             let established = || locked(&candidate.0.dialled).as_ref().and_then(|dialled| dialled.borrow().clone());
             admitted_tx
                 .send_replace(outcome.map_or_else(|error| Some(Err(ConnectError::from(error))), |()| established()));
@@ -189,6 +190,7 @@ impl Connection {
         admitted
     }
 
+    /// Discards a broken connection, unless it was replaced already. The next request then dials again.
     fn forget(&self, dialled: &watch::Receiver<Dialled>) {
         let mut present = locked(&self.0.dialled);
         if present.as_ref().is_some_and(|present| present.same_channel(dialled)) {

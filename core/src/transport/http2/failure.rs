@@ -76,7 +76,7 @@ pub(in crate::transport) fn root_cause(error: &(dyn StdError + 'static)) -> Stri
 
 /// Whether the message is that of a failed TLS handshake, not of a failed network.
 ///
-/// Behind HTTP/2, only the message of rustls' errors is available.
+/// This compares strings, because h2 passes on only the message of a rustls error, not its type.
 pub(in crate::transport) fn is_handshake(cause: &str) -> bool {
     is_refused_handshake(cause) || cause.contains("handshake")
 }

@@ -29,6 +29,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> LateAlert<S> {
         }
     }
 
+    /// Reads the data that has already arrived, and returns the server's TLS alert if there is one.
     fn alert(&mut self, cx: &mut Context<'_>) -> Option<io::Error> {
         for _ in 0..MAX_READS {
             let mut bytes = [0; 1024];

@@ -50,6 +50,7 @@ impl Liveness {
         InFlightRequest(self)
     }
 
+    /// The nanoseconds since `began`.
     fn age(&self) -> u64 {
         self.began.elapsed().as_nanos() as u64
     }

@@ -31,6 +31,7 @@ pub(in crate::transport) struct Upload {
     /// The message read last. It is kept until the next one is known, so that the last message can carry the
     /// end-of-stream flag. This saves a frame.
     held: Option<Bytes>,
+    /// Whether the first message was handed to h2.
     has_begun: bool,
 }
 

@@ -44,7 +44,7 @@ struct Common {
 pub(in crate::transport) enum Location {
     /// The host name has not been looked up yet. Connections wait for that.
     Pending,
-    /// Why the lookup has failed.
+    /// The lookup has failed, for this reason.
     NotFound(String),
     At(SocketAddr),
 }
@@ -82,7 +82,7 @@ impl ConnectionSettings {
         Self { common, tls }
     }
 
-    /// The target of a host name is [`Location::Pending`].
+    /// Creates the target for an address. If the host is a name, the location of the target is [`Location::Pending`].
     pub(in crate::transport) fn target(&self, address: &Address) -> Result<Arc<Target>, BoxError> {
         let uri: Uri = address.to_string().parse()?;
         let parts = uri.clone().into_parts();
@@ -118,6 +118,7 @@ impl Target {
         self.location.borrow().clone()
     }
 
+    /// Sets the result of looking up the host name, and wakes the connections that wait for it.
     pub(in crate::transport) fn locate(&self, location: Location) {
         self.location.send_replace(location);
     }
@@ -140,7 +141,7 @@ impl Target {
         (self.common.ping_interval, self.common.ping_timeout)
     }
 
-    /// Cancel this when etcd's gRPC proxy answers at this address.
+    /// A flag that callers set, by cancelling it, when they detect etcd's gRPC proxy at this address.
     pub(in crate::transport) fn grpc_proxy(&self) -> &CancellationToken {
         &self.grpc_proxy
     }

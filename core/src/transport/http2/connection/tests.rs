@@ -95,7 +95,7 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
     };
     let (mut peer, response) = tokio::join!(peer, send(&connection));
     assert!(response.is_ok() && !target.avoids_pings());
-    // The last stream, the reason ENHANCE_YOUR_CALM, and the debug data of a gRPC server.
+    // The GOAWAY payload: the last stream id, the reason ENHANCE_YOUR_CALM, and the debug data of a gRPC server.
     let reason = [&[0, 0, 0, 1, 0, 0, 0, 11][..], b"too_many_pings"].concat();
     peer.send(GOAWAY, 0, 0, &reason).await;
     drop(peer);

@@ -187,7 +187,7 @@ async fn without_pings_requests_detect_a_dead_connection_as_fast() {
     let _watch = Arc::clone(&connection.liveness).begin_request();
     for _ in 0..5 {
         let stream = connection.request().await;
-        // The method is not known there: headers that end the stream, with a status of 200.
+        // Responds like a server that lacks the method: with headers that have status 200 and end the stream.
         connection.peer.write_all(&[0, 0, 1, HEADERS, 5]).await.unwrap();
         connection.peer.write_all(&stream).await.unwrap();
         connection.peer.write_all(&[0x88]).await.unwrap();

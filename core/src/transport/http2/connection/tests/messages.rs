@@ -58,7 +58,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
             peer
         } => peer,
     };
-    // Even though the sender of its messages still exists.
+    // The stream ends even though the sender of its messages still exists.
     drop(request);
     assert_eq!(peer.next(RESET).await.stream, 1);
     drop(sender);
@@ -158,7 +158,7 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
 
 #[tokio::test]
 async fn late_responses_to_cancelled_requests_affect_no_other_request() {
-    // More than h2 tolerates by default before it treats them as an attack.
+    // Cancels more requests than h2 tolerates by default before it treats them as an attack.
     const MANY: usize = 1_500;
     let (listener, address) = listener().await;
     // The peer acknowledges no ping, and on a busy machine this test outlasts the default interval.

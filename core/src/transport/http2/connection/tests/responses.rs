@@ -13,7 +13,7 @@ const STATUS_200: u8 = 0x88;
 const MAX: usize = 1 << 10;
 const OK: &[(&str, &str)] = &[("grpc-status", "0")];
 
-/// A header in HPACK encoding that uses neither table.
+/// A header in HPACK encoding that uses neither the static nor the dynamic table.
 fn header((name, value): &(&str, &str)) -> Vec<u8> {
     let text = |text: &str| [&[text.len() as u8], text.as_bytes()].concat();
     [vec![0], text(name), text(value)].concat()
