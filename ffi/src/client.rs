@@ -162,7 +162,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
     let op = "client.status";
     enter(op, err, || {
         let out = Out::new(op, "json", json)?;
-        // JSON escapes NUL.
+        // Cannot fail: JSON escapes NUL.
         out.give_string(CString::new(handle(op, "client", client)?.client.status().to_json()).unwrap_or_default());
         Ok(OK)
     })
@@ -182,7 +182,7 @@ pub extern "C" fn gocore_etcd_client_metrics(
     let op = "client.metrics";
     enter(op, err, || {
         let out = Out::new(op, "text", text)?;
-        // Keys, which the labels contain, are escaped.
+        // The text contains no NUL: the keys in the labels are escaped.
         out.give_string(CString::new(handle(op, "client", client)?.client.metrics()).unwrap_or_default());
         Ok(OK)
     })

@@ -101,7 +101,7 @@ impl From<Descriptor> for gocore_etcd_instance {
 }
 
 impl gocore_etcd_instance {
-    /// What identifies the instance.
+    /// A descriptor with only the name, id and address, which identify the instance.
     pub(crate) fn without_metadata(&self) -> Descriptor {
         let text = |text: &BorrowedString| String::from_utf8_lossy(text.as_bytes()).into_owned();
         Descriptor::new(text(&self.0.name), text(&self.0.id), text(&self.0.address))

@@ -100,13 +100,14 @@ impl Put {
     ) -> Result<gocore_etcd_status> {
         let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.limit.for_request() });
         let write = async move { writer.held.put(self.key, self.value, options).await };
-        // No limit here: the core enforces the timeout itself and then knows whether it may have been applied.
+        // No limit here: the core enforces the timeout, so that its error can report whether the write may have been
+        // applied.
         revision.put(shared.client.wait(op, Limit::Never, write)?);
         Ok(OK)
     }
 }
 
-/// Access to keys whose requests have this limit.
+/// Returns a `Kv` whose requests use `limit` as their timeout.
 pub(crate) fn timed(client: &ClientShared, limit: Limit) -> Kv {
     let kv = client.client.kv();
     match limit.for_request() {
@@ -125,7 +126,8 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     Box::pin(async move { ask(kv).await.map_err(|error| renamed(error, op)) })
 }
 
-/// The range for reading one key with these options. None if they are the default, so that the get can share a request.
+/// The range for reading one key with these options. None if they are the default, so that the get can be batched with
+/// other gets.
 fn special_get(op: &'static str, key: &[u8], options: gocore_etcd_get_options) -> Result<Option<Range>> {
     must_be_zero(op, "options.reserved", options.reserved)?;
     let mut range = Range::key(key).at_revision(options.revision);

@@ -33,7 +33,7 @@ use crate::registry::registration::{CheckCallbacks, gocore_etcd_registration};
 /// The size of the buffer for the reason of a failed check.
 const MAX_WHY: usize = 512;
 
-/// How long a registration that has failed waits for its running check.
+/// How long a failed call to register waits for a health check that is still running.
 const CHECK_END_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends

@@ -188,7 +188,7 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
 pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "client.close";
     let limit = timeout_of(timeout_ns);
-    // The core applies the timeout itself, so that the error says what it means.
+    // The core applies the timeout itself, so that its error can explain what a timeout of closing means.
     let close = move |client: CoreClient| async move {
         match limit {
             Limit::After(limit) => client.close_within(limit).await,

@@ -19,7 +19,7 @@ pub(crate) struct Closable<V>(ForkGuarded<Inner<V>>);
 
 struct Inner<V> {
     op: &'static str,
-    /// For errors.
+    /// The key that errors name.
     key: Vec<u8>,
     connection: Arc<Connection>,
     open: Mutex<Option<V>>,

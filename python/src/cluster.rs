@@ -10,7 +10,8 @@ use crate::client::Client;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
-/// Starts a request. The timeout applies to the request itself, because a status is returned also at the timeout.
+/// Starts a request. The timeout applies to the request itself, because a status request returns a result even when it
+/// times out.
 fn begin<T, F>(
     py: Python<'_>,
     client: &Client,

@@ -82,6 +82,7 @@ pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> Py
     })
 }
 
+/// Wraps an observation in a stream of leaders for Python.
 pub(crate) fn observed(connection: &Connection, observation: Observation) -> EventStream {
     let is_current = current(&observation);
     EventStream::new(&connection.runtime, "election.observe", until_closed!(observation), leader)

@@ -20,7 +20,7 @@ use crate::held::methods::Guard;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
-/// Transactions are nested by hand, so a deeper one is a mistake. Without this limit it could exhaust the stack.
+/// How deep transactions may be nested. Deeper nesting is a mistake. Without this limit, it could exhaust the stack.
 const MAX_DEPTH: usize = 32;
 
 /// Python's `Range`.
@@ -164,8 +164,8 @@ fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
     }
 }
 
-/// Starts a request. The timeout applies to the request itself, which knows whether it may have been applied when it
-/// times out.
+/// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
+/// have been applied.
 pub(crate) fn begin<T, F>(
     client: &Client,
     call: Call<'_>,
@@ -236,6 +236,7 @@ pub(crate) fn kv_list(
     })
 }
 
+/// Converts a listing to the tuple (keys and values, count, more, revision).
 pub(crate) fn listed(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
     let Listing { kvs, count, more, revision } = listing;
     (key_values(py, kvs)?, count, more, revision).into_py_any(py)

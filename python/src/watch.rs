@@ -66,6 +66,7 @@ fn change(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
     }
 }
 
+/// Converts the previous key-value pair of a change, if there is one.
 fn before(py: Python<'_>, kv: Option<core::KeyValue>) -> PyResult<Option<Py<KeyValue>>> {
     kv.map(|kv| KeyValue::of(py, kv)).transpose()
 }

@@ -1,7 +1,8 @@
 //! Checks the arguments that C passes and converts them to Rust types.
 //!
-//! This relies on the conventions on the header's first page: a pointer that is not NULL points to a value of its type
-//! for as long as the call runs. Everything that can be checked is checked, and the error names the argument.
+//! This relies on the conventions at the top of gocore_etcd.h ("the conventions" below): a pointer that is not NULL
+//! points to a value of its type for as long as the call runs. Everything that can be checked is checked, and the error
+//! names the argument.
 
 use std::borrow::Cow;
 use std::ffi::{CStr, c_char, c_void};

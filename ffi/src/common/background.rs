@@ -1,8 +1,8 @@
 //! What runs behind a handle: the runtime that does the work, where callbacks run, and the callbacks that closing waits
 //! for.
 //!
-//! Each client has one, shared by everything that was made with the client. What needs no etcd, such as a configuration
-//! in a file, has one without a client.
+//! Each client has one `Background`, shared by all objects created from the client. An object that needs no etcd, such
+//! as a configuration in a file, has its own.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -33,7 +33,7 @@ pub(crate) struct Background {
 /// Keeps the runtime running.
 pub(crate) struct Running(Runtime);
 
-/// How many of them there are.
+/// The number of `Running` values in this process.
 static RUNNING: PerProcess<AtomicUsize> = PerProcess::new();
 
 impl Running {
@@ -57,7 +57,7 @@ impl Drop for Running {
     }
 }
 
-/// How long closing waits for the library's threads. They need a moment, unless a name lookup hangs.
+/// How long closing waits for the library's threads. They exit quickly, unless a name lookup hangs.
 const THREADS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What closing waits for.
@@ -65,9 +65,10 @@ const THREADS_TIMEOUT: Duration = Duration::from_secs(1);
 struct Counts {
     /// Calls and subscriptions that may still call back.
     callbacks: usize,
-    /// The same for work that has its own thread and may run for hours.
+    /// Work functions of `gocore_etcd_election_run`, which have their own thread and may run for hours.
     works: usize,
-    /// How many of these wait for the others, because their callback reports that the client is closed.
+    /// How many of the counted calls are waiting for all others, because their callback reports that the client is
+    /// closed.
     waiting: usize,
 }
 
@@ -110,8 +111,8 @@ impl Background {
     }
 
     /// Blocks until no callback can come any more.
-    ///
-    /// # Errors DeadlineExceeded if a callback still runs at the timeout.
+    /// # Errors
+    /// DeadlineExceeded if a callback still runs at the timeout.
     pub(crate) fn wait_for_callbacks(&self, op: &'static str, limit: Limit) -> Result<()> {
         let ended = self.all_ended();
         self.wait(op, limit, ended.map(Ok)).map_err(|error| match error.kind() {
@@ -162,6 +163,7 @@ impl Background {
     }
 }
 
+/// Decrements `Counts::waiting` when it is dropped.
 struct Waiting<'a>(&'a watch::Sender<Counts>);
 
 impl Drop for Waiting<'_> {
@@ -184,7 +186,7 @@ pub(crate) struct Pending {
     _member: Member,
 }
 
-/// Selects the count.
+/// Selects the field of `Counts` that a `Pending` increments.
 type Counted = fn(&mut Counts) -> &mut usize;
 
 impl Pending {
@@ -194,7 +196,7 @@ impl Pending {
         Self::counted(background, op, |counts| &mut counts.callbacks)
     }
 
-    /// The same for work that has its own thread.
+    /// As `begin`, for work that has its own thread.
     pub(crate) fn begin_work(background: &Background, op: &'static str) -> Result<Self> {
         Self::counted(background, op, |counts| &mut counts.works)
     }

@@ -20,9 +20,10 @@ pub(crate) struct ClientShared {
     close_by: Mutex<Option<Until>>,
 }
 
-/// A point in time. None is never.
+/// A deadline. None means that there is none.
 pub(crate) type Until = Option<Instant>;
 
+/// The time left until the deadline, as a timeout.
 pub(crate) fn left(until: Until) -> Limit {
     until.map_or(Limit::Never, |at| Limit::After(at.saturating_duration_since(Instant::now())))
 }
@@ -32,8 +33,8 @@ impl ClientShared {
         Self { client, background: Arc::new(background), close_timeout, close_by: Mutex::default() }
     }
 
-    /// Sets the deadline for closing, which begins now: after `limit`, or after the client's own limit, or after
-    /// `default`.
+    /// Sets the deadline for closing, counted from now. The timeout is `limit` if one is given, else the client's
+    /// configured close timeout, else `default`.
     pub(crate) fn set_close_deadline(&self, limit: Limit, default: Duration) -> Until {
         let limit = match limit {
             Limit::Default if self.close_timeout.is_zero() => default,
@@ -70,7 +71,7 @@ impl ClientShared {
     }
 }
 
-/// For `client.wait`, `client.closing` and the like.
+/// Gives direct access to the members of `Background`, such as `client.wait` and `client.closing`.
 impl Deref for ClientShared {
     type Target = Background;
     fn deref(&self) -> &Background {

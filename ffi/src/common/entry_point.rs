@@ -17,8 +17,9 @@ use crate::common::out::Out;
 
 pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS_OK;
 
-/// For ThreadSanitizer: what a thread does before a call happens before what another does after a later call, or in a
-/// later callback. For example, one has released a lock and the other has acquired it.
+/// An address on which ThreadSanitizer is told about ordering: what a thread does before a call happens before what
+/// another does after a later call, or in a later callback. For example, one has released a lock and the other has
+/// acquired it.
 pub(crate) static CALLS: u8 = 0;
 
 /// Runs `work` with signals blocked and catches panics. For functions without a status.
@@ -78,7 +79,7 @@ pub(crate) fn wait<T: Send + 'static>(
     Operation::run(runtime, op, limit, cancel, work)
 }
 
-/// If the caller's timeout ended a write, the write may still have been applied.
+/// Marks the error of a write as "maybe applied" if the caller's timeout ended it. Adds `key` if it names none.
 pub(crate) fn mark_timed_out_write(error: Error, limit: Limit, key: &str) -> Error {
     let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(limit, Limit::After(_));
     or_key(if cut { maybe_applied(error) } else { error }, key)

@@ -45,8 +45,8 @@ impl CallbackExecutor {
         }
     }
 
-    /// As [`push`](Self::push), for the report of a loss, which does not wait for the library's threads to finish a
-    /// burst.
+    /// As [`push`](Self::push), for a callback that reports a lost lock, leadership or lease. On the library's threads,
+    /// it runs before queued callbacks.
     pub(crate) fn push_urgent(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_urgent(job),
@@ -54,8 +54,8 @@ impl CallbackExecutor {
         }
     }
 
-    /// As [`push`](Self::push), for the last action of a job that runs there. The library's threads run the new job on
-    /// the same thread.
+    /// As [`push`](Self::push), called as the last action of a job on this executor. The library's threads run the new
+    /// job on the same thread.
     pub(crate) fn push_next(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_next(job),
@@ -63,9 +63,9 @@ impl CallbackExecutor {
         }
     }
 
-    /// Whether this thread may wait for a callback that runs there. A callback may not, because it could wait for
-    /// itself, or for a callback that waits for it. The work of a run may: it can last for hours, and the callback may
-    /// use its local variables. But it may not wait for other work.
+    /// Whether this thread may wait for a callback of this executor. A callback may not, because it could wait for
+    /// itself, or for a callback that waits for it. The work function of `gocore_etcd_election_run` may: it can last
+    /// for hours, and the callback may use its local variables. But it may not wait for another work function.
     fn may_be_waited_for(&self) -> bool {
         match CONTEXT.get() {
             CallbackContext::Nothing => true,
@@ -80,7 +80,7 @@ impl CallbackExecutor {
 enum CallbackContext {
     /// None.
     Nothing,
-    /// The work of a run, on its own thread.
+    /// The work function of `gocore_etcd_election_run`, on its own thread.
     Work,
     /// A callback, or `user_free`.
     Callback,
@@ -106,7 +106,7 @@ impl Drop for Entered {
     }
 }
 
-/// Whether this thread is inside a callback or the work of a run.
+/// Whether this thread is inside a callback or the work function of `gocore_etcd_election_run`.
 pub(crate) fn is_inside() -> bool {
     CONTEXT.get() != CallbackContext::Nothing
 }

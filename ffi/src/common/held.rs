@@ -22,7 +22,8 @@ use crate::common::entry_point::mark_timed_out_write;
 use crate::common::error::gocore_etcd_status;
 use crate::common::request::{Request, Unchanged};
 
-/// What calls share with the handle. Only short calls keep it, so that freeing the handle soon releases what is held.
+/// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
+/// soon releases what is held.
 pub(crate) struct HeldShared<T> {
     /// Shared because a candidacy keeps its leadership too.
     pub(crate) held: Arc<T>,
@@ -61,7 +62,8 @@ impl IntoFuture for EagerRequest {
     }
 }
 
-/// As [`change`], for a call that does not block. When the call returns, a release has begun: it is no longer held.
+/// As [`change`], for a call that does not block. When the call returns, a release has already begun, so the object no
+/// longer reports that it is held.
 pub(crate) fn change_async(
     op: &'static str,
     client: &Arc<ClientShared>,

@@ -7,7 +7,8 @@ use std::time::Duration;
 use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{BlockedSignals, invalid};
 
-/// Where C wants a handle. Created before any argument is checked, so that the output is NULL after every failure.
+/// An output parameter that receives a handle. Created before any argument is checked, so that the output is NULL after
+/// every failure.
 pub(crate) struct Out<T>(*mut *mut T);
 
 impl<T> Out<T> {
@@ -66,7 +67,7 @@ impl BorrowedString {
     }
 }
 
-/// Where C wants a plain value, or NULL if C does not want it. After a failure the output is the type's zero.
+/// An output parameter for a plain value; NULL if C does not want it. After a failure the output is the type's zero.
 pub(crate) struct Plain<T>(*mut T);
 
 impl<T: Default> Plain<T> {

@@ -9,8 +9,8 @@ use gocore_etcd_core::{ErrorKind, Result};
 use crate::common::callback::completion::Ready;
 use crate::common::client_shared::ClientShared;
 
-/// A request whose arguments are checked, ready to be sent. It enforces its timeout itself and then knows whether it
-/// may have been applied. Boxed at once, because every move of a large future copies it.
+/// A request whose arguments are checked, ready to be sent. It enforces its own timeout, so that a timeout error can
+/// report whether it may have been applied. Boxed at once, because every move of a large future copies it.
 pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// For calls whose result the callback receives unchanged.

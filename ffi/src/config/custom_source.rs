@@ -104,7 +104,7 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
             request.reply(result);
         };
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
-        // The subscription ends with its requests.
+        // The subscription ends when the stream of requests ends.
         subscribe(op, &background, requests, user, answer, drop)?;
         out.give(gocore_etcd_config_source::new(Location::Custom(source), background));
         Ok(OK)
@@ -125,6 +125,7 @@ fn called(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), Failur
     Err((kind, CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy().into_owned()))
 }
 
+/// Runs the load callback and returns the document that it has set in the draft.
 fn loaded(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -> i32) -> Result<Document, Failure> {
     let mut draft = gocore_etcd_config_draft(None);
     called(|why, len| load(&mut draft, why, len))?;

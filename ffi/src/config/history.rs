@@ -69,6 +69,7 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
 /// Turns the result of a call into its handle.
 type Make<T, H> = fn(T, Arc<Background>) -> H;
 
+/// The requested version; None for `GOCORE_ETCD_PREVIOUS_VERSION`.
 fn chosen(version: i64) -> Option<i64> {
     (version != GOCORE_ETCD_PREVIOUS_VERSION).then_some(version)
 }

@@ -244,6 +244,7 @@ fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Resul
     draft.0
 }
 
+/// Borrows the draft that a callback has received. None for NULL.
 fn received<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_etcd_config_draft> {
     // SAFETY: the caller passes the draft that its callback has received, and that only this thread uses.
     unsafe { draft.as_mut() }

@@ -105,7 +105,7 @@ pub(crate) enum Location {
 }
 
 impl SourceShared {
-    /// The background of its client. None if it is not in etcd.
+    /// The `Background` of the source's client. None if the source is not in etcd.
     pub(crate) fn of_client(&self) -> Option<&Arc<Background>> {
         matches!(self.location, Location::Etcd(_)).then_some(&self.background)
     }
@@ -118,7 +118,7 @@ impl SourceShared {
         }
     }
 
-    /// Loads the document and blocks until then.
+    /// Loads the document, blocking the calling thread.
     fn load(&self, op: &'static str, timeout_ms: i64) -> Result<Document> {
         let (source, limit) = self.with_limit(limit(op, timeout_ms)?);
         self.background.wait(op, limit, async move { source.load().await })
@@ -134,8 +134,8 @@ impl SourceShared {
         }
     }
 
-    /// The source for one call, and the timeout for waiting. A source in etcd enforces the timeout itself and then
-    /// knows whether they may have been applied.
+    /// The source for one call, and the timeout for waiting. A source in etcd enforces the timeout itself, so that its
+    /// error can report whether a write may have been applied.
     pub(crate) fn with_limit(&self, limit: Limit) -> (Box<dyn Source>, Limit) {
         match (&self.location, limit.for_request()) {
             (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Limit::Never),
@@ -158,7 +158,7 @@ pub(crate) fn json(document: &Document) -> CString {
 /// The options of a save or a rollback.
 #[derive(Default)]
 pub(crate) struct SaveOptions {
-    /// 0: only if nothing is stored. None: in any case.
+    /// The revision that the stored document must have. 0 means that nothing may be stored; None saves unconditionally.
     pub(crate) if_revision: Option<i64>,
     pub(crate) message: String,
 }
@@ -184,7 +184,7 @@ pub(crate) struct Save {
 }
 
 impl Save {
-    /// Also returns the timeout for waiting.
+    /// Reads the options of a save. Also returns the timeout for waiting for its result.
     pub(crate) fn new(
         op: &'static str,
         source: &SourceShared,
@@ -204,6 +204,7 @@ impl Save {
         self.source.name().to_owned()
     }
 
+    /// Saves `document` and returns the new revision.
     pub(crate) async fn of(self, document: Document) -> Result<i64> {
         match self.if_revision {
             None => self.source.save(&document).await,
@@ -215,7 +216,7 @@ impl Save {
 fn history_options(op: &'static str, options: &gocore_etcd_config_source_options) -> Result<Option<HistoryOptions>> {
     must_be_zero(op, "options.reserved_2", options.reserved_2)?;
     let (is_on, mut history) = (flag(op, "options.history", options.history)?, HistoryOptions::default());
-    // The core refuses 0, and so negative numbers.
+    // Negative numbers are converted to 0, which the core refuses.
     if options.history_max_versions != 0 {
         history = history.max_versions(options.history_max_versions.try_into().unwrap_or(0));
     }

@@ -43,7 +43,7 @@ pub type gocore_etcd_leadership_callback = Option<
 pub type gocore_etcd_leader_callback =
     Option<extern "C" fn(user_data: *mut c_void, leader: *const gocore_etcd_leader, problem: *const gocore_etcd_error)>;
 
-/// The same without NULL.
+/// `gocore_etcd_leader_callback` after the check for NULL.
 type LeaderCallback =
     extern "C" fn(user_data: *mut c_void, leader: *const gocore_etcd_leader, problem: *const gocore_etcd_error);
 

@@ -97,7 +97,7 @@ pub extern "C" fn gocore_etcd_election_run(
         let thread = OwnThread::start(op, "gocore-etcd-run")?;
         let (state, work) = RunState::new(start, stop, user, pending);
         let run = Run { state, candidate, client: client.clone() };
-        // Before the subscription is created, so that this call returns the errors of the core.
+        // Campaign before the subscription is created, so that this call returns the errors of the core.
         let first = run.campaign()?;
         let events = Events::new(CallbackExecutor::Own(thread), work);
         out.give(events.clone().into());
@@ -108,13 +108,14 @@ pub extern "C" fn gocore_etcd_election_run(
     })
 }
 
-/// The pauses after short leaderships. A leadership of at least `MAX_PAUSE` is not short.
+/// The bounds of the backoff before campaigning again after a short leadership. A leadership of at least `MAX_PAUSE` is
+/// not short.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
-/// A run, as one operation. It uses candidacies instead of the core's `run_as_leader`, which stops work by dropping its
-/// future and campaigns again at once. Work in C only ends when it returns, and until then this candidate must not lead
-/// again.
+/// The loop behind `gocore_etcd_election_run`: campaign, run the work, resign. It uses candidacies instead of the
+/// core's `run_as_leader`, which stops work by dropping its future and campaigns again at once. Work in C only ends
+/// when it returns, and until then this candidate must not lead again.
 struct Run {
     state: Arc<RunState>,
     candidate: Candidate,
@@ -136,7 +137,7 @@ impl Run {
             if self.lead(leadership, events).await != GOCORE_ETCD_RUN_AGAIN {
                 return Ok(());
             }
-            // Otherwise work that fails at once would use up leaderships as fast as etcd grants them.
+            // Back off. Otherwise work that fails at once would use up leaderships as fast as etcd grants them.
             tokio::select! {
                 () = self.client.closing.cancelled() => {}
                 () = backoff.end() => {}

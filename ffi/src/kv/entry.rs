@@ -109,7 +109,7 @@ impl From<Listing> for gocore_etcd_kv_listing {
 }
 
 impl gocore_etcd_kv_listing {
-    /// What was read with `range`.
+    /// A listing that was read with `range`. It remembers the range of the next page.
     pub(crate) fn page(listing: Listing, range: &Range) -> Self {
         let next = range.next_page(&listing);
         Self { next, ..listing.into() }

@@ -22,7 +22,7 @@ use crate::kv::callbacks::gocore_etcd_kv_list_callback;
 use crate::kv::entry::gocore_etcd_kv_listing;
 use crate::kv::list_range;
 
-/// None after the last page.
+/// Prepares the request for the page after `page`. Its result is None after the last page.
 fn next_page(
     op: &'static str,
     client: &ClientShared,

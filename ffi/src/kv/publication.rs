@@ -77,7 +77,7 @@ fn change(
 ) -> gocore_etcd_status {
     enter(op, err, || {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
-        // A refused timeout must change nothing.
+        // Check the timeout first, so that an invalid one changes nothing.
         limit(op, timeout_ms)?;
         held::change(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
     })

@@ -118,6 +118,7 @@ pub(crate) fn read_in_txn(
     read_named(op, (bytes(op, "txn.ops.key", key, key_len)?, "txn.ops.range"), range, purpose)
 }
 
+/// Applies one option, such as the order, to a range.
 type Narrow = fn(Range) -> Range;
 
 /// The keys that begin with the first `len` bytes of `key`, from `key` on.
@@ -131,7 +132,7 @@ fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
     Ok(from_key(Range::prefix(prefix), key))
 }
 
-/// `name`: what errors call the options.
+/// Builds a range from a key and its options. `name` is the name of the options in error messages.
 fn read_named(
     op: &'static str,
     (key, name): (&[u8], &str),

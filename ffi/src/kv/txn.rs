@@ -202,6 +202,7 @@ pub(crate) fn commit(
     Ok(request(op, client, limit, |kv| async move { kv.commit(plan).await.map(Into::into) }))
 }
 
+/// Converts a C transaction to the core's `Txn`. `depth` is its nesting level.
 fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<Txn> {
     if depth > MAX_DEPTH {
         return Err(invalid(op, "txn", format!("is nested deeper than {MAX_DEPTH}")));

@@ -29,7 +29,7 @@ use crate::common::held::{self, HeldShared};
 use crate::common::out::{self, Out};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
-/// The last millisecond of the year 9999.
+/// The last second of the year 9999, in milliseconds since 1970.
 const MAX_DUE_MS: i64 = 253_402_300_799_000;
 
 /// When a job is due, and how it runs. Set either `every_ms` or `due_ms`.
@@ -137,7 +137,7 @@ pub type gocore_etcd_once_callback = Option<
     ),
 >;
 
-/// Reports a call without a run as the blocking function does.
+/// Reports NOT_ACQUIRED if no run of the job was started, as the blocking function does.
 struct OnceCallback(extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_run, *mut gocore_etcd_error));
 
 impl Callback<Option<gocore_etcd_run>> for OnceCallback {
@@ -210,7 +210,7 @@ pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut goco
     })
 }
 
-/// Records the result of a run, and releases its lock.
+/// Records the result of a job's run, and releases its lock.
 fn finishing(
     op: &'static str,
     run: &Arc<Run>,

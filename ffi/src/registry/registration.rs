@@ -215,7 +215,7 @@ fn pause(
 ) -> gocore_etcd_status {
     enter(op, err, || {
         let registration = handle(op, "registration", registration)?;
-        // A refused timeout must change nothing.
+        // Check the timeout first, so that an invalid one changes nothing.
         limit(op, timeout_ms)?;
         let paused = start_pause(&registration.held, is_paused);
         held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)

@@ -47,6 +47,7 @@ struct Changed {
     before: Option<gocore_etcd_kv_entry>,
 }
 
+/// The state of a key after a change: its new entry, or the key that was deleted.
 enum Now {
     Put(gocore_etcd_kv_entry),
     Deleted(Vec<u8>),

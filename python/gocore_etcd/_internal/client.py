@@ -30,7 +30,7 @@ class ClientBase:
     _closing = False
     """Whether the application has started to close it."""
     _closed = False
-    """Whether closing has ended, or there was nothing to close."""
+    """Whether closing has finished, or there was nothing to close."""
 
     def __init__(
         self,
@@ -117,7 +117,7 @@ class ClientBase:
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"
         kind = type(self)
-        # An endpoint with a password is refused, but only when the client connects, so it may be here.
+        # An endpoint with a password is refused, but only when the client connects. So remove it here.
         endpoints = [endpoint.rpartition("@")[2] for endpoint in self._settings.endpoints]
         return f"<{kind.__module__.removesuffix('.client')}.{kind.__name__} {endpoints} {state}>"
 
@@ -167,7 +167,7 @@ class ClientBase:
         return Call("client.close", start, self._mark_closed, cancels=False)
 
     def _mark_closed(self, _answer: None = None) -> None:
-        # Set only here, so that program exit waits for a close that was interrupted.
+        # `_closed` is set only here, so that program exit waits for a close that was interrupted.
         self._closed = True
         self._kept.clear()
         lifetime.remove_client(self)

@@ -28,6 +28,7 @@ struct Inner {
     runtime: Runtime,
 }
 
+/// Where the document is stored.
 #[derive(Clone)]
 enum Place {
     Etcd(EtcdSource),
@@ -53,7 +54,7 @@ impl Place {
     }
 
     /// Applies the timeout to each request of the source. Returns the timeout that remains for the operation as a
-    /// whole. There is none for etcd, where the request itself times out, because it knows whether it may have been
+    /// whole. A source in etcd needs none: its request times out itself, and then reports whether it may have been
     /// applied.
     fn within(&self, limit: Limit) -> (Self, Limit) {
         match (self.clone(), limit.for_request()) {

@@ -1,5 +1,5 @@
 //! The methods that the classes of locks, leaderships and leases share. They are macros because a class can have only
-//! one block of methods, to which each adds its own.
+//! one `#[pymethods]` block, which must also contain the methods specific to that class.
 
 use gocore_etcd_core::LossReason;
 use gocore_etcd_core::Result;

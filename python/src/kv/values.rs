@@ -246,6 +246,7 @@ pub(crate) fn untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyClassInit
 /// The names and Python types of the fields of a value.
 type Fields = [(&'static str, &'static str)];
 
+/// Returns the fields of a value as a tuple.
 fn contents<'py>(value: &Bound<'py, PyAny>, fields: &Fields) -> PyResult<Bound<'py, PyTuple>> {
     let contents: Vec<_> = fields.iter().map(|(name, _)| value.getattr(*name)).collect::<PyResult<_>>()?;
     PyTuple::new(value.py(), contents)
@@ -258,6 +259,7 @@ fn equal<'py>(value: &Bound<'py, PyAny>, other: &Bound<'py, PyAny>, fields: &Fie
     contents(value, fields)?.rich_compare(contents(other, fields)?, CompareOp::Eq)
 }
 
+/// Formats a value as the `repr` of a dataclass.
 fn shown(value: &Bound<'_, PyAny>, fields: &Fields) -> PyResult<String> {
     let shown = |(name, _): &(_, _)| Ok(format!("{name}={}", value.getattr(*name)?.repr()?.to_str()?));
     let fields: Vec<_> = fields.iter().map(shown).collect::<PyResult<_>>()?;

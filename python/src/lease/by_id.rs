@@ -12,8 +12,8 @@ use crate::client::Client;
 use crate::shared::call::{Call, enter};
 use crate::shared::operation::Operation;
 
-/// Starts a request. The timeout applies to the request itself, which knows whether it may have been applied when it
-/// times out.
+/// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
+/// have been applied.
 fn begin<T, F>(
     client: &Client,
     call: Call<'_>,

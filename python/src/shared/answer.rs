@@ -1,5 +1,5 @@
-//! The answer to one operation, and how it reaches its waiter. A thread waits here, without the GIL; or
-//! the answer is sent to a waiter in Python, before it arrives or afterwards.
+//! The answer to one operation, and how it reaches its waiter. Either a thread waits for it here, without the GIL, or
+//! it is sent to a waiter in Python, which may register before or after the answer arrives.
 
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -40,15 +40,15 @@ impl Answer {
     }
 }
 
-/// Waiters in Python, of the dispatcher or of an event loop. They are known by their numbers, because threads that
-/// never attach to the interpreter pass the answers on, so they cannot handle Python objects.
+/// Waiters in Python, of the dispatcher or of an event loop. They are identified by numbers, because the threads that
+/// deliver answers never attach to the interpreter and cannot handle Python objects.
 pub(crate) trait Waiters: Send + Sync {
     /// Passes an answer on to the waiter with this number. Releases it if no answers are taken any more.
     fn deliver(&self, waiter: u64, answer: Answer);
 }
 
-/// The state of one answer. It is taken, delivered or released exactly once. It is never released under the lock,
-/// because that may release something in etcd.
+/// The state of one answer. It is taken, delivered or released exactly once. It is never dropped while the mutex is
+/// held, because dropping it may release a lock or a lease in etcd.
 #[derive(Default)]
 pub(crate) struct PendingAnswer {
     state: Mutex<State>,
@@ -73,7 +73,7 @@ impl Default for State {
 }
 
 impl PendingAnswer {
-    /// To be called when the answer has arrived.
+    /// Stores an answer that has arrived, or delivers it if a waiter is registered.
     pub(crate) fn put(&self, answer: Answer) {
         let mut state = self.state();
         match mem::replace(&mut *state, State::Over) {

@@ -34,10 +34,10 @@ impl<'a> Call<'a> {
     }
 }
 
-/// The default of a call, as Python passes it.
+/// The `timeout_ns` that selects the default timeout of a call.
 pub(crate) const DEFAULT_TIMEOUT: Option<i64> = Some(-1);
 
-/// Converts nanoseconds. None means no timeout, a negative number the default of the call.
+/// Converts a timeout in nanoseconds. None means no timeout, a negative number the default of the call.
 pub(crate) fn timeout_of(nanos: Option<i64>) -> Limit {
     match nanos.map(u64::try_from) {
         None => Limit::Never,

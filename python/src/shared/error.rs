@@ -23,8 +23,8 @@ pub(crate) fn exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAny>> {
     make?.call1(py, attributes)
 }
 
-/// The error for a value of a core's enum that has no counterpart in Python. The enum may grow, but this module is always
-/// built together with the core.
+/// The error for a variant of an enum of the core that has no counterpart in Python. The enum may grow, but this module
+/// is always built together with the core.
 pub(crate) fn unknown(op: &'static str, value: impl fmt::Debug) -> Error {
     failed(ErrorKind::Internal, op, format!("Python has no value for {value:?}"))
 }

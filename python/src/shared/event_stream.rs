@@ -1,5 +1,5 @@
-//! The events of a watch or an observation, for a consumer in Python. It takes the events that there are, and waits for
-//! more in a call of its own.
+//! The events of a watch or an observation, for a consumer in Python. The consumer takes the available events, and
+//! waits for more in a separate call.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -124,7 +124,7 @@ impl EventStream {
     fn close(&self) {
         if let Ok(inner) = self.inner() {
             let events = inner.open().take();
-            // Calls that wait refer to it too, so dropping it is not enough.
+            // Waiting calls also hold a reference to the stream, so dropping it is not enough.
             if let Some(events) = events {
                 events.end();
             }

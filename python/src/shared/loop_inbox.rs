@@ -44,7 +44,7 @@ impl Mail {
     fn add<T>(&self, new: T, place: fn(&mut State) -> &mut Vec<T>) {
         let mut state = self.state();
         if state.is_closed {
-            // Not under the lock: releasing an answer may release something in etcd.
+            // Unlock first: dropping an answer may release a lock or a lease in etcd.
             drop(state);
             drop(new);
             return;
@@ -81,6 +81,7 @@ impl Mail {
         drop(left);
     }
 
+    /// Makes `read_end` readable, which wakes the event loop.
     fn signal(&self, state: &mut State) {
         if !state.is_signalled {
             // One byte always fits into an empty socket pair, unless the system is out of memory. Then the next call

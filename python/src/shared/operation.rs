@@ -15,6 +15,7 @@ use crate::shared::call::Call;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Operation {
     shared: ForkGuarded<Shared>,
+    /// Whether the operation continues when this is dropped.
     goes_on: bool,
 }
 

@@ -56,14 +56,14 @@ impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore
 
 /// What a call that does not block has prepared: its arguments are checked, and nothing has started yet.
 pub(crate) struct Ready<O, W, M> {
-    /// The client, or another object with the background that runs the work.
+    /// The client, or another object whose `Background` runs the work.
     pub(crate) owner: Arc<O>,
     pub(crate) limits: (Limit, CancelToken),
     /// The key for errors that name none.
     pub(crate) key: String,
     /// Whether the call writes that key. If the timeout ends the call, the write may still have been applied.
     pub(crate) writes: bool,
-    /// It becomes a future when nothing can fail any more.
+    /// The work. It is converted to a future only after every check that could fail the call.
     pub(crate) work: W,
     /// Converts the result of `work` to what the callback receives.
     pub(crate) make: M,

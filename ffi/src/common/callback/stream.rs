@@ -76,8 +76,8 @@ pub(crate) fn subscribe<E: Send + 'static>(
         stream.notify_loop(|| woken.wake()).await;
         Ok(())
     });
-    // Fails when the subscription has ended, or when the client abandons the calls in flight. Cancelling again does
-    // nothing.
+    // The operation fails when the subscription has ended, or when the client abandons the calls in flight. Cancelling
+    // again does nothing.
     let complete = move |result: Result<()>| {
         if result.is_err() {
             events.cancel();

@@ -10,6 +10,7 @@ use crate::common::subscription::gocore_etcd_user_free;
 pub(crate) struct UserData {
     data: *mut c_void,
     free: gocore_etcd_user_free,
+    /// Identifies the process that created it, to detect a fork.
     born: Generation,
 }
 

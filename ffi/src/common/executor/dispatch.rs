@@ -13,11 +13,12 @@ use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, pool, run};
 
-/// Jobs in order. `readable` can be read while there are any.
+/// A FIFO queue of jobs. The file descriptor `readable` is readable while the queue is not empty.
 pub(crate) struct Queue {
     state: Mutex<State>,
     /// The file descriptor that the application polls.
     readable: UnixStream,
+    /// The other end of the socket pair. Writing a byte to it makes `readable` readable.
     signal: UnixStream,
 }
 
@@ -94,7 +95,7 @@ impl Queue {
             state = self.lock();
         }
         if !state.jobs.is_empty() {
-            // A new edge, for loops with edge-triggered epoll.
+            // Jobs remain. Signal readability again, for event loops that use edge-triggered epoll.
             self.clear_readable();
             self.set_readable();
         }
@@ -128,8 +129,8 @@ impl Queue {
         self.lock().waiters.iter().for_each(Thread::unpark);
     }
 
-    /// Waits until this thread is woken, or for less. A condition variable would hold the lock, which the runtime
-    /// needs, at moments when a signal handler can run.
+    /// Parks this thread until it is woken or `timeout` expires. It may return earlier. A condition variable would hold
+    /// the lock, which the runtime needs, at moments when a signal handler can run.
     fn wait<'a>(&'a self, mut state: MutexGuard<'a, State>, timeout: Duration) -> MutexGuard<'a, State> {
         let current = thread::current();
         state.waiters.push(current.clone());

@@ -17,7 +17,7 @@ use crate::common::entry_point::panic_for_a_test;
 
 /// Runs the callback of a subscription.
 pub(crate) trait Handler: Send {
-    /// Takes the next event and calls back with it. Taking it may need a while, so the callback must not begin if
+    /// Takes the next event and calls back with it. Taking it may be slow, so the callback must not begin if
     /// `cancelled` has been cancelled by then.
     fn call(&mut self, cancelled: &CancelToken) -> After;
 }
@@ -41,6 +41,7 @@ pub(crate) struct Events {
     ended: (Mutex<bool>, Condvar),
     /// Cancelled when no further callback may begin, for whatever reason. Ends the task that waits for events.
     cancelled: CancelToken,
+    /// Identifies the process that created it, to detect a fork.
     born: Generation,
 }
 

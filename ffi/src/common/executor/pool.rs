@@ -1,7 +1,8 @@
 //! Threads for callbacks, as many as are busy at once. They do no I/O and never wait for the library's other threads.
 //!
 //! Each job gets an idle thread or a new one, so that a slow callback delays no other. Beyond [`MAX_EAGER_THREADS`],
-//! a thread is only added while no callback returns, or for the report of a loss. Idle threads end after a while.
+//! a thread is only added while no callback returns, or to report a lost lock, leadership or lease. Idle threads end
+//! after a while.
 //!
 //! As long as a callback may still come, one thread stays, so that the callback can run even if the system provides no
 //! more threads.
@@ -34,6 +35,7 @@ static POOL: PerProcess<Pool> = PerProcess::new();
 #[derive(Default)]
 struct Pool {
     state: Mutex<State>,
+    /// Notified when a job is queued, or when idle threads should exit.
     filled: Condvar,
 }
 
@@ -42,6 +44,7 @@ struct State {
     jobs: VecDeque<Job>,
     threads: usize,
     idle: usize,
+    /// The number of `Member` values that exist.
     members: usize,
     /// How many jobs have returned.
     returned: u64,
@@ -83,7 +86,8 @@ impl Drop for Member {
     }
 }
 
-/// Whether no callback may come any more. Idle threads end at once, or when the last member is gone.
+/// Makes idle threads exit, now or when the last `Member` is dropped. Returns whether no `Member` is left, so that no
+/// callback can come any more.
 pub(crate) fn end_unless_needed() -> bool {
     let pool = POOL.get();
     let mut state = pool.lock();
@@ -117,7 +121,7 @@ pub(super) fn push(job: Job) {
     pool.filled.notify_one();
 }
 
-/// For the report of a loss. It runs before the queued jobs, and does not wait for a busy thread.
+/// Queues a job that reports a loss. It runs before the queued jobs, and does not wait for a busy thread.
 pub(super) fn push_urgent(job: Job) {
     let pool = POOL.get();
     let mut state = pool.lock();
@@ -129,8 +133,8 @@ pub(super) fn push_urgent(job: Job) {
     pool.filled.notify_one();
 }
 
-/// For the last action of a job. Its thread is about to become free and runs the new job in turn, so no other thread is
-/// woken.
+/// Queues a job as the last action of another job. That job's thread is about to become free and runs the new job in
+/// turn, so no other thread is woken.
 pub(super) fn push_next(job: Job) {
     let pool = POOL.get();
     let mut state = pool.lock();

@@ -31,7 +31,7 @@ pub const GOCORE_ETCD_LOSS_CLOSED: i32 = 3;
 /// Runs when a lock, a leadership or a lease was lost.
 pub type gocore_etcd_lost_callback = Option<extern "C" fn(user_data: *mut c_void)>;
 
-/// The number of a reason. 0 if there is none.
+/// The `GOCORE_ETCD_LOSS_…` constant for a reason. 0 if there is none.
 fn number(reason: Option<LossReason>) -> i32 {
     match reason {
         None => 0,
@@ -51,7 +51,7 @@ pub(crate) fn wait_lost<T: Losable>(
     let limit = limit(op, timeout_ms)?;
     let cancel = cancel_token(op, cancel)?;
     let (loss, client) = (shared.held.loss(), shared.client.clone());
-    // Released first, so that waiting does not keep it held.
+    // Drop our reference first, so that waiting does not keep the lock, leadership or lease held.
     drop(shared);
     let waited = wait(&client.runtime(op)?, op, limit, cancel, async move {
         loss.await;

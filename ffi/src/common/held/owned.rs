@@ -57,7 +57,7 @@ impl gocore_etcd_lock {
         Self::sharing(Arc::new(lock), client)
     }
 
-    /// A handle of a lock that a run holds too.
+    /// A handle of a lock that is shared with the run of a job.
     pub(crate) fn sharing(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
         Self(OwnedHandle::new(lock, client))
     }
@@ -95,7 +95,7 @@ pub(crate) fn acquisition<T: 'static>(
     Box::pin(async move { trying.await?.ok_or_else(taken) })
 }
 
-/// Reads the fields after the TTL, which the options of locks and elections share.
+/// Checks the fields `once` and `reserved`, which the options of locks and elections share. Returns `once`.
 pub(crate) fn read_once(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
     must_be_zero(op, "options.reserved", reserved)?;
     flag(op, "options.once", once)

@@ -12,8 +12,9 @@ use crate::common::callback::completion::Callback;
 use crate::common::callback::user_data::UserData;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 
-/// The function with its `user_data`, which is freed only when neither it nor the completion callback runs any more. So
-/// the update does not own it: it may end on a thread that must not run `user_free`.
+/// The application's change function, with its `user_data`. That is freed only after both this function and the
+/// completion callback have finished. The reference is weak, because the update may end on a thread that must not run
+/// `user_free`.
 pub(crate) struct Changer {
     pub(crate) change: Change,
     pub(crate) user: Weak<UserData>,

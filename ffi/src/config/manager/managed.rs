@@ -34,7 +34,7 @@ pub(crate) type Validate =
 /// The program's validator. Dropping it runs `user_free`.
 pub(crate) struct Validator {
     validate: Option<Validate>,
-    /// Together with a member of the callback threads, so that there is a thread to run `user_free`.
+    /// The `Member` keeps a callback thread alive, so that there is a thread to run `user_free`.
     user: Option<(UserData, Member)>,
     background: Arc<Background>,
 }
@@ -105,7 +105,7 @@ impl ManagerShared {
         locked(&self.watching).clone()
     }
 
-    /// Reads the configuration and watches the sources. They are watched also if the base cannot be reached yet.
+    /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
     pub(crate) fn start_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
         self.watch_after(op, self.managed.read_to_watch(op, limit))
     }
@@ -149,7 +149,7 @@ pub(crate) struct Managed {
     pub(crate) name: String,
     errors: Mutex<broadcast::Sender<Error>>,
     born: Generation,
-    /// A manager can watch a file after the client of its other sources was closed.
+    /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
     _running: Running,
 }
 
@@ -210,7 +210,7 @@ impl Managed {
             let given = self.engine.given();
             let Some(document) = change(given.value()) else { return Ok(()) };
             match self.write_to(op, left(limit, begun), given, document?, true) {
-                // Another client has succeeded.
+                // Another client has written first. Read again and retry.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
             }
@@ -276,7 +276,7 @@ impl Managed {
             let changed = change.change(&self.background, given.value().clone());
             let Some(document) = changed.await else { return Ok(()) };
             match self.write_to_async(&given, document?, true).await {
-                // Another client has succeeded.
+                // Another client has written first. Read again and retry.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
             }
@@ -354,7 +354,7 @@ impl Managed {
     }
 }
 
-/// What is left of a limit that began at this time.
+/// The remainder of a timeout that started at `begun`.
 fn left(limit: Limit, begun: Instant) -> Limit {
     match limit {
         Limit::After(limit) => Limit::After(limit.saturating_sub(begun.elapsed())),
@@ -362,8 +362,8 @@ fn left(limit: Limit, begun: Instant) -> Limit {
     }
 }
 
-/// The document that a program writes, if it differs from what all sources together result in. Then it is validated
-/// too.
+/// The JSON of the document being written, if it differs from the merged configuration of all sources. In that case
+/// both are validated.
 fn own(document: &Document, candidate: &Candidate<Json>) -> Option<Json> {
     (document != candidate.document()).then(|| json(document).into())
 }

@@ -13,7 +13,7 @@ use crate::common::args::{array, flag, handle, input, must_be_zero, optional_han
 use crate::common::background::Background;
 use crate::config::source::{SourceShared, document};
 
-/// The settings for the core, and the background of the first client among the sources.
+/// The settings for the core, and the `Background` of the first client among the sources.
 pub(super) fn read(
     op: &'static str,
     settings: *const gocore_etcd_config_manager_settings,

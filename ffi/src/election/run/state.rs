@@ -30,6 +30,7 @@ pub(super) struct RunState {
 
 #[derive(Default)]
 struct State {
+    /// The number of the current `Turn`, which increases with each leadership.
     turn: u64,
     /// The fencing token of the leadership.
     token: i64,
@@ -51,7 +52,7 @@ enum Phase {
 }
 
 impl RunState {
-    /// Also returns the work, which is the handler of the run's subscription.
+    /// Creates the state. Also returns the work, which is the handler of the run's subscription.
     pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: Pending) -> (Arc<Self>, Work) {
         let user = Arc::new(user);
         let (state, changed, born) = (Mutex::default(), Condvar::new(), Generation::current());
@@ -83,8 +84,8 @@ impl RunState {
 
     fn call_stop(&self, turn: u64) {
         let mut state = self.lock();
-        // Only while the work is running: it then holds a reference to `user`, so that this thread does not drop the
-        // last one.
+        // Call `stop` only while the work is running. The work then holds a reference to `user`, so this thread does
+        // not drop the last one.
         if state.turn != turn || !state.is_running() {
             return;
         }
@@ -103,6 +104,7 @@ impl RunState {
         self.changed.notify_all();
     }
 
+    /// Marks the work as running. Returns its leadership and the sender for its result; None if no turn is ready.
     fn enter(&self) -> Option<(gocore_etcd_leadership, oneshot::Sender<i32>)> {
         let mut state = self.lock();
         match mem::replace(&mut state.phase, Phase::Running { stopped: false }) {
@@ -154,7 +156,7 @@ impl Turn {
 
     /// Waits for the work and returns its result.
     pub(super) async fn returned(&mut self) -> i32 {
-        // The work was never called, because the leadership ended first.
+        // The channel is closed if the work was never called, because the leadership ended first.
         (&mut self.returned).await.unwrap_or(GOCORE_ETCD_RUN_AGAIN)
     }
 

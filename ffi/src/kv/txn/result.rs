@@ -135,6 +135,7 @@ pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_resul
     out::free(result);
 }
 
+/// The entries that the operation at `index` has read. Empty unless it is a get.
 fn read_by(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
     match result.results.get(index) {
         Some(Done::Get(kvs)) => kvs,

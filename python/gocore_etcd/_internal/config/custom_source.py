@@ -81,16 +81,16 @@ class CustomSource(ABC):
 
 
 _source_runners: Final[dict[int, weakref.WeakSet[SourceRunner]]] = {}
-"""By the id of a source, which need not be hashable and may be frozen."""
+"""The runners of each source, by ``id(source)``, because a source may be unhashable or frozen."""
 
 
 class SourceRunner:
-    """Answers the requests of one manager with one source of the program. Ends when the manager is deleted."""
+    """Serves one manager's load and save requests by calling a custom source. Ends when the manager is deleted."""
 
     def __init__(self, source: Any) -> None:
         self._source = source
         self.loop: asyncio.AbstractEventLoop | None = None
-        """Where coroutines run."""
+        """The event loop that runs the source's ``async def`` methods."""
         # A subclass of FileSource is loaded again when its file changes.
         trigger = source._native if isinstance(source, SourceBase) else None  # noqa: SLF001
         name = getattr(source, "name", "") or (type(source).__name__ if trigger is None else trigger.place)
@@ -109,7 +109,7 @@ class SourceRunner:
         weakref.finalize(self, _forget, id(source)).atexit = False
 
     def take_native(self) -> _native.ConfigSource:
-        """Return the native source. This must not keep it: the requests end when nothing refers to it."""
+        """Hand over the native source. The runner must not keep it: requests end when nothing refers to it."""
         native, self._native = self._native, None
         assert native is not None  # noqa: S101 - it is taken once
         return native
@@ -147,7 +147,7 @@ class SourceRunner:
         loop = self.loop
         if loop is None or not loop.is_running():
             return asyncio.run(limited)
-        # With a timeout here too, because the loop may end meanwhile.
+        # This wait needs its own timeout, because the loop may end meanwhile.
         return asyncio.run_coroutine_threadsafe(limited, loop).result(float(limit))  # type: ignore[arg-type]
 
 

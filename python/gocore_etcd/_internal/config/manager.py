@@ -222,7 +222,7 @@ class ManagerBase(ManagerSteps[T]):
                 raise
             problem = error
             if "start_watch" not in str(error):
-                # The timeout of this call has passed, and not that of a request.
+                # The timeout of the whole call expired, not the timeout of a single request.
                 error.args = (f"{error}: {_STILL_WATCHED}",)
         native = self._native
         candidates = Events(self, "config.watch", lambda: _native.config_follow(native), same)
@@ -252,7 +252,7 @@ class ManagerBase(ManagerSteps[T]):
     ) -> Subscription:
         native, runner = self._native, self._runner()
         runner.check(handler)
-        # Without a reference to the manager: the handlers do not keep it alive, and end with it.
+        # The events do not refer to the manager, so handlers do not keep it alive. They end when it is deleted.
         events = Events(None, op, lambda: start(native), read)
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 

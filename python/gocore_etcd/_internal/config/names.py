@@ -1,8 +1,8 @@
-"""Fits the names in a document to the fields of dataclasses and pydantic models.
+"""Matches the names in a document to the fields of dataclasses and pydantic models.
 
 Names match regardless of case, ``_`` and ``-``. A key in etcd has dots between names, and a name may contain dots
-itself. So ``services.org.app.port`` in a dict of services can be the port of ``org.app``: the fields of a service
-decide.
+itself. So ``services.org.app.port`` in a dict of services can be the port of ``org.app``. The field names of the
+service type determine where the name ends.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def _is_decimal(kinds: Kinds, value: object) -> bool:
 def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
     """Move values from the name of their field to its alias.
 
-    A model with an ``__init__`` of its own, such as ``BaseSettings``, and those in it are not read by name.
+    A model with an ``__init__`` of its own, such as ``BaseSettings``, and its nested models accept only aliases.
     """
     for name, info in getattr(kind, "model_fields", {}).items():
         choices = getattr(info.validation_alias, "choices", [info.validation_alias])
@@ -100,12 +100,12 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Shape:
-    """What is known about the maps that are read as a dataclass or model."""
+    """The field names of a dataclass or model, used to recognize the maps that represent one."""
 
     names: frozenset[str]
     """The names of all fields, as :func:`fold` returns them."""
     maps: frozenset[str]
-    """Those of fields that can be maps themselves."""
+    """The names of the fields whose values can be maps."""
 
     @classmethod
     def of(cls, kinds: Iterable[Any]) -> Shape:
@@ -119,18 +119,18 @@ class Shape:
         return name in (self.maps if isinstance(value, Part) else self.names)
 
     def fits(self, value: Any) -> bool:
-        """Whether a value is a map with one of the fields, or is above such maps."""
+        """Whether a value is a map with one of the fields, or contains only such maps."""
         return isinstance(value, Part) and (any(self.has(*entry) for entry in value.items()) or self.is_below(value))
 
     def is_below(self, value: Part) -> bool:
-        """Whether the keys of a map continue the key of others: it has none of the fields, but the maps in it have."""
+        """Whether a map is only a segment of dotted names: it has none of the fields, but all maps in it fit."""
         return (
             bool(value) and not any(self.has(*entry) for entry in value.items()) and all(map(self.fits, value.values()))
         )
 
 
 def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[str, Any]]:
-    """Yield the entries of a dict, whose values have this shape. A key with dots is one key again.
+    """Yield the entries of a dict, whose values have this shape. Keys that were split at dots are joined again.
 
     Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
     """
@@ -174,7 +174,7 @@ def _aliases(name: str, info: Any) -> list[str]:
 
 
 def _members(kinds: Iterable[Any]) -> Iterator[Any]:
-    """Yield the types themselves, without unions, annotations and other names for them."""
+    """Yield the underlying types, unwrapping unions, ``Annotated``, type aliases, ``NewType`` and root models."""
     for kind in kinds:
         inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
         origin = typing.get_origin(kind)

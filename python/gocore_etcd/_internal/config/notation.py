@@ -33,7 +33,7 @@ NOTATIONS: Final[dict[type, tuple[Callable[[str], Any], str]]] = {
 
 
 def parsed(kind: type, text: str) -> Any:
-    """Return the value that a string stands for, or None. The exceptions of the types would contain the string."""
+    """Return the value that a string stands for, or None. Parse errors are dropped: they contain the string."""
     try:
         return NOTATIONS[kind][0](text)
     except (ValueError, ArithmeticError):

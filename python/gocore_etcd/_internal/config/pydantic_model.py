@@ -1,7 +1,7 @@
 """Validation of the values of a document by a pydantic model.
 
-Only the model knows which of its fields need a string, and its errors show that. There, a value without quotes becomes
-the text that was written.
+Only the model knows which of its fields need a string, and its validation errors show that. For those fields, an
+unquoted value such as ``1.10`` is replaced with its source text, and the model is validated again.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from gocore_etcd._internal.config.written import Part, Plain, Variable, bare
 from gocore_etcd._native import Document
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
-"""The prefixes of the error types that a string may solve."""
+"""The prefixes of pydantic's error types for which validation is retried with the value's source text."""
 
 
 _NEEDS_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
@@ -29,7 +29,7 @@ def validated(kind: Any, written: Any, options: dict[str, Any]) -> Any:
 
     Args:
         kind: the class of the model.
-        written: the document, as ``written.py`` has it.
+        written: the document, in the types of ``written.py``.
         options: further arguments of ``model_validate``.
 
     Raises:
@@ -87,7 +87,7 @@ def _plain(written: Any) -> Any:
 
 
 def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> bool:
-    """Replace a value that the model has refused, if it can be read in another way. Return whether that is so."""
+    """Replace a value that the model has refused, if it can be read in another way. Return whether it was."""
     problem, place = detail["type"], detail["loc"]
     if problem == "union_tag_invalid":
         problem, place = "literal_error", (*place, detail["ctx"]["discriminator"].strip("'"))
@@ -129,7 +129,7 @@ def _find(values: Any, place: tuple[int | str, ...]) -> tuple[Any, Any, list[str
     for part in place:
         below = above[key] if path else values
         is_there = part in below if isinstance(below, dict) else isinstance(below, list) and isinstance(part, int)
-        # pydantic also names the members of unions there.
+        # The location also contains the names of union members, which are not keys and are skipped.
         if is_there:
             above, key = below, part
             path.append(str(part))

@@ -23,7 +23,7 @@ from gocore_etcd._internal.config.written import Part, Plain, bare, collection, 
 from gocore_etcd._native import config_scalar
 
 Read: TypeAlias = Callable[[Any, str], Any]
-"""Converts a value, as ``written.py`` has it, to its type. The second argument is its path, for errors."""
+"""Converts a value in the types of ``written.py`` to its field's type. The second argument is its path, for errors."""
 
 
 class TypeMismatchError(ValueError):
@@ -216,7 +216,7 @@ def _dict(annotation: Annotation) -> Read:
 
 
 def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iterator[tuple[str, Any]]:
-    """Yield the entries of a dict. Dots in a key of etcd belong to the name of an entry if no map fits there."""
+    """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
         name = join(above, key)
         is_divided = isinstance(entry, Part) and entry.from_dots

@@ -16,7 +16,7 @@ from typing import Any, Literal, TypeAlias, Union
 from gocore_etcd._internal.config.plain import key_of
 
 Variant: TypeAlias = tuple[list[str], str, list[str]]
-"""The path of a variant in the document, the key by which others differ, and its values for this variant."""
+"""The path of a variant in the document, the key of its discriminator field, and the values that select it."""
 
 
 def variants(settings: object) -> list[Variant]:

@@ -43,14 +43,14 @@ class Part(dict[str, Any]):
 
 
 def bare(value: Any) -> Any:
-    """Return a value without its text. The content of a list or dict stays as it is."""
+    """Return a value without its source text. The content of a list or dict stays as it is."""
     if isinstance(value, Variable):
         return value.text
     return value.value if isinstance(value, Plain) else value
 
 
 def collection(value: Any) -> Any:
-    """Return a value where a list or a dict belongs."""
+    """Return a value for a field that expects a list or a dict."""
     if isinstance(value, Variable):
         return value.parsed
     return None if isinstance(value, Plain) and value.value is None else value

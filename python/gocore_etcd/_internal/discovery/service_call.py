@@ -107,7 +107,7 @@ def members(error: BaseException) -> Iterator[BaseException]:
 
 
 def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:
-    """Yield the exception, its causes and the members of groups, but none from before the call, and none of etcd."""
+    """Yield the exception, its causes and the members of groups, except ``earlier`` and any ``EtcdError``."""
     seen: set[int] = set()
     pending: list[BaseException | None] = [error]
     while pending:

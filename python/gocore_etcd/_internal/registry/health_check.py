@@ -1,4 +1,4 @@
-"""Runs the function of a health check. The core decides when, and what its result means."""
+"""Runs the function of a health check. The core schedules the checks and acts on their results."""
 
 from __future__ import annotations
 

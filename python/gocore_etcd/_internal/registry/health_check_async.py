@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 
 
 class HealthCheck(health_check.HealthCheck):
-    """As the blocking one, in the running loop. The function may be ``async def``."""
+    """A health check that runs in the event loop. The function may be ``async def``."""
 
     async def _run(self, request: CheckRequest) -> None:
-        # The core reports the timeout. This one only cancels the function, so that the next check can start.
+        # The core reports the timeout. This timeout only cancels the function, so that the next check can start.
         limit = asyncio.timeout(self._timeout / NANOSECONDS)
         try:
             result = self._call()

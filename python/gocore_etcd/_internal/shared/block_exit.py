@@ -19,7 +19,7 @@ TIMEOUT: Final = 4.0
 should exit within 5 s."""
 
 _MIN_TIMEOUT: Final = 0.001
-"""The timeout when that time is used up. The release starts and continues in the background."""
+"""The timeout of a release once ``TIMEOUT`` is used up. The release starts and continues in the background."""
 
 _WAITED: Final = "_gocore_etcd_waited"
 """The attribute of an exception that says for how many seconds it was delayed so far."""
@@ -33,7 +33,7 @@ class Outage:
         self._end = 0.0
 
     def waited(self) -> float:
-        """Return the seconds that still count. They decrease by one each second."""
+        """Return the recent waiting time in seconds. It decays by one second per second."""
         return max(0.0, self._seconds - (monotonic() - self._end))
 
     def add(self, seconds: float) -> None:
@@ -89,7 +89,7 @@ class BlockExit:
 
 
 def _waited(error: BaseException) -> float:
-    """Return the delay so far, also if a new exception took over: CancelledError becomes TimeoutError."""
+    """Return how long releases have delayed this exception or its causes, such as a TimeoutError's CancelledError."""
     found, seconds = {id(error): error}, 0.0
     following = [error]
     while following:

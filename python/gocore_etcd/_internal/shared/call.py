@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 
 class Call(Generic[T]):
-    """The call behind a method, for both ways of waiting."""
+    """A native operation and the conversion of its result, shared by the blocking and the asyncio API."""
 
     __slots__ = ("cancels", "finish", "op", "start", "together")
 
@@ -42,7 +42,7 @@ class Call(Generic[T]):
         """Whether the operation is cancelled when the caller gives up. Operations that release something continue."""
         self.together = together
         """Whether it is faster to start such operations together. Then an event loop collects them and starts them at
-        the end of its turn."""
+        the end of the current loop iteration."""
 
 
 def same(answer: T) -> T:
@@ -100,7 +100,7 @@ class LockWaiter(dispatch.Waiter):
         self._done = Signal()
 
     def complete(self, answer: Answer) -> None:
-        """Wake the thread; on the dispatcher's thread."""
+        """Wake the waiting thread. Runs on the dispatcher's thread."""
         self.answer = answer
         self._done.set()
 

@@ -56,7 +56,7 @@ class _Mailbox:
         self._inbox.post(operation, number, later)
 
     def forget(self, number: int) -> None:
-        """Release the answer, if it still arrives."""
+        """Stop waiting for this call. If its answer still arrives, it is dropped."""
         self._waiting.pop(number, None)
         self._together.discard(number)
 
@@ -141,7 +141,7 @@ def post(call: Call[Any], arrived: Callable[[Answer], Coroutine[Any, Any, None] 
         if work is not None and mailbox is not None:
             mailbox.run(work)
 
-    # Without the context in which the call happens to start.
+    # In an empty context, so that the callback does not inherit the caller's context variables.
     future.add_done_callback(deliver, context=contextvars.Context())
     operation = call.start()
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 def before_exit(end: Callable[[], None]) -> None:
-    """Call a function at the end of this process if it is one of these. It may be called twice."""
+    """Call ``end`` at exit if this is a child process of multiprocessing or billiard. It may be called twice."""
     # Both packages use these modules. A process that has not imported them is not one of theirs, and importing them
     # here would cost time.
     if "multiprocessing.util" not in sys.modules:

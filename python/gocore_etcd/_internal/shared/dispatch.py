@@ -29,14 +29,14 @@ class Waiter(ABC):
     """Receives an answer."""
 
     number = 0
-    """Set before it is registered, so that it can be forgotten wherever a signal interrupts that."""
+    """Its key in ``State.waiting``. Set before it is added there, so that it can be removed if a signal interrupts."""
     during_exit = False
     """Whether it gets its answer even while the program is exiting. Threads of the application do not, because they
     would race with the finalization of the interpreter."""
 
     @abstractmethod
     def complete(self, answer: Answer, /) -> None:
-        """Take the answer; on the dispatcher's thread, so nothing here may wait or raise."""
+        """Take the answer. Runs on the dispatcher's thread, so it must not block or raise."""
 
 
 class Mailbox(Protocol):
@@ -53,7 +53,7 @@ class State:
         self.queue = Queue()
         self.numbers = itertools.count(1)
         self.waiting: dict[int, tuple[Waiter, Operation]] = {}
-        """Who waits for the answer to which operation. An operation that nothing refers to is cancelled."""
+        """The waiters and their operations, by waiter number. An operation that nothing refers to is cancelled."""
         self.mailboxes: dict[int, weakref.ref[Mailbox]] = {}
         """The mailboxes of the event loops, by the id of the loop."""
         self.dispatcher = 0

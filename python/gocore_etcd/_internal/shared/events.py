@@ -35,7 +35,7 @@ class Nothing(Enum):
 
 
 NOTHING: Final = Nothing.NOTHING
-"""There is no event now, or none will follow."""
+"""Returned instead of an event if none is available now, or none will follow."""
 
 
 class Source(ABC, Generic[E]):
@@ -62,7 +62,7 @@ class Source(ABC, Generic[E]):
 
     @abstractmethod
     def take_answer(self, answer: Answer) -> None:
-        """Take the answer to that call, before anything else is taken."""
+        """Receive the answer to the call from :meth:`ready`, before any further event is taken."""
 
     @abstractmethod
     def close(self) -> None:
@@ -124,7 +124,7 @@ class Events(Source[E]):
                 if failed and isinstance(event, EtcdError):
                     failure = _copy(event)
                 taken = last
-                # Signal handlers run only after function calls, and none follows but the release of the lock.
+                # Signal handlers run only after function calls, and the only one left releases the lock.
                 del self._taken[-1]
         except BaseException:
             if taken is not NOTHING:
@@ -186,6 +186,6 @@ class Events(Source[E]):
 
 
 def _copy(error: EtcdError) -> EtcdError:
-    from copy import copy  # noqa: PLC0415 - it takes a millisecond
+    from copy import copy  # noqa: PLC0415 - importing it takes a millisecond
 
     return copy(error)

@@ -92,7 +92,7 @@ def decision(answer: T) -> T:
 
 
 class Runner(ABC):
-    """Where handlers run."""
+    """Runs handlers, either on threads of the pool or in an event loop."""
 
     def check(self, handler: Callable[..., object]) -> None:
         """Raise TypeError if this handler cannot run here."""
@@ -149,7 +149,7 @@ class Subscription:
         return self
 
     def drain(self) -> None:
-        """Call the handler for all events that there are; on a thread of the pool."""
+        """Call the handler for all available events. Runs on a thread of the pool."""
         while (event := self._next_event()) is not NOTHING:
             try:
                 self._handler(event)
@@ -158,7 +158,7 @@ class Subscription:
                 emit(logging.ERROR, "a handler raised", trace=True)
 
     def _take_answer(self, answer: Answer) -> bool:
-        """Take the answer to the call that waited for events; whether the handler is to run."""
+        """Take the answer to the call that waited for events. Return whether the handler should run."""
         if not self._cancelled:
             self._source.take_answer(answer)
         return not self._cancelled
@@ -191,7 +191,7 @@ class Subscription:
     def _wait(self) -> None:
         self._cancel_call = self._runner.start(self._source.ready(), self)
         if self._cancelled:
-            # By another thread, which may not have seen the call.
+            # Another thread has cancelled the subscription, and may have missed the call that just started.
             self.cancel()
 
 
@@ -225,7 +225,7 @@ class _Waiter(dispatch.Waiter):
         self._subscription = subscription
 
     def complete(self, answer: Answer) -> None:
-        """Schedule the handler; on the dispatcher's thread."""
+        """Schedule the handler. Runs on the dispatcher's thread."""
         if self._subscription._take_answer(answer):  # noqa: SLF001
             pool.current().submit(self._subscription.drain, is_urgent=self._subscription._source.is_urgent)  # noqa: SLF001
 

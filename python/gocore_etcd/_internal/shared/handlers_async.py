@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from gocore_etcd._native import Answer
 
 MAX_EVENTS_PER_TURN: Final = 16
-"""How many events are handled before other tasks of the loop have their turn."""
+"""How many events are handled before yielding to the other tasks of the loop."""
 
 
 class _InLoop(Runner):
@@ -38,7 +38,7 @@ IN_LOOP: Final = _InLoop()
 
 
 async def _drain(subscription: Subscription) -> None:
-    """Call the handler for all events that there are. An ``async def`` one is awaited before the next event."""
+    """Call the handler for all available events. An ``async def`` one is awaited before the next event."""
     done = 0
     try:
         while (event := subscription._next_event()) is not NOTHING:  # noqa: SLF001

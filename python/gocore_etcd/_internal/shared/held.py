@@ -30,7 +30,7 @@ W = TypeVar("W", bound="OwnedBase")
 
 
 class ReleasableBase:
-    """What all of these share, blocking and asyncio."""
+    """The base class of every object that can be released, blocking and asyncio."""
 
     _release_op: ClassVar[str]
     """The name of the release in errors."""
@@ -61,7 +61,7 @@ class ReleasableBase:
         self._client._outage.forget()  # noqa: SLF001
 
     def _block_exit(self, error: BaseException | None) -> BlockExit:
-        """Return what handles the end of a ``with`` block that this exception leaves."""
+        """Return the context manager for the release at the end of a ``with`` block, whose body raised ``error``."""
         return BlockExit(self._client._outage, error)  # noqa: SLF001
 
     def _check_entry(self) -> None:
@@ -78,7 +78,7 @@ class ReleasableBase:
         return Call(op, lambda: native.release(nanos), nothing, cancels=False)
 
     def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
-        """Release it at the end of a ``with`` block that this exception leaves."""
+        """Release it at the end of a ``with`` block. ``error`` is the exception of the body, if any."""
         return self._release(timeout)
 
 
@@ -163,7 +163,7 @@ class OwnedBase(LosableBase):
 
 
 def single_attempt(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
-    """Return what converts the answer to a single attempt. It raises if another owner was in the way: ``taken_by``."""
+    """Return the result converter for an attempt without waiting. If that failed, it raises with ``taken_by``."""
 
     def finish(native: N | None) -> W:
         if native is None:

@@ -1,4 +1,4 @@
-"""Modules that are imported after the package, because importing them takes long.
+"""Modules that are imported on first use, because importing them is slow.
 
 Most of them contain dataclasses: each one takes a millisecond, and importing ``dataclasses`` several.
 """

@@ -55,7 +55,7 @@ dispatch.after_fork(_reset_after_fork)
 
 
 def start_threads(op: str) -> None:
-    """Start the threads that a client or another source of answers needs, unless they run."""
+    """Start the threads that a client or another source of answers needs, unless they are already running."""
     state, answers = _state, dispatch.running(op)
     with state.lock:
         if state.thread is None:

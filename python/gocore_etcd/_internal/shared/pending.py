@@ -25,7 +25,7 @@ T = TypeVar("T", bound=Entered)
 
 
 class Pending(Coroutine[Any, Any, T]):
-    """A call that starts when it is awaited, as a task too, or entered with ``async with``. Either is possible once."""
+    """A call that starts when it is awaited, as a task too, or entered with ``async with``. It can start only once."""
 
     __slots__ = ("_coroutine", "_held", "_started", "_what")
 
@@ -44,12 +44,12 @@ class Pending(Coroutine[Any, Any, T]):
         return self._coroutine.send(value)
 
     def throw(self, *error: Any) -> Any:
-        """Raise an exception in the call, as a task does that is cancelled."""
+        """Raise an exception in the call, as a cancelled task does."""
         self._started = True
         return self._coroutine.throw(*error)
 
     def close(self) -> None:
-        """End the call, as a task group does that takes no more tasks."""
+        """Close the coroutine, as a task group does when it accepts no more tasks."""
         self._started = True
         self._coroutine.close()
 
@@ -70,7 +70,7 @@ class Pending(Coroutine[Any, Any, T]):
 
         def __getattr__(self, name: str) -> Any:
             if name.startswith("cr_") or name in {"__name__", "__qualname__"}:
-                # Of a task, asyncio, debuggers and other libraries show these.
+                # asyncio, debuggers and other libraries read these attributes to describe a task.
                 return getattr(self._coroutine, name)
             if name.startswith("__"):
                 raise AttributeError(name)

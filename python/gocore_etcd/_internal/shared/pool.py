@@ -40,7 +40,7 @@ MAX_WAITING_THREADS: Final = 4
 class Pool:
     """Daemon threads for handlers. A job that finds no idle thread starts one, so a slow handler does not delay others.
 
-    Beyond ``MAX_EAGER_THREADS``, a thread is only added while no job returns, or for the report of a loss.
+    Beyond ``MAX_EAGER_THREADS``, a thread is only added while no job returns, or to report a lost lock or lease.
 
     One thread never ends. If the system provides no more threads, jobs wait for it or for another to become idle.
     """
@@ -96,7 +96,7 @@ class Pool:
                 self._waiting_threads -= 1
 
     def _grow(self) -> None:
-        """Add threads for the queued jobs, now or when they make no progress. Needs the lock."""
+        """Add threads for the queued jobs, now or when they make no progress. The caller must hold the lock."""
         while self._idle < 0 and self._threads < MAX_EAGER_THREADS:
             self._start(IDLE_TIMEOUT)
         if self._idle < 0 and not self._is_monitored:

@@ -130,6 +130,7 @@ pub(super) fn dict<'py>(py: Python<'py>, map: &Map) -> PyResult<Bound<'py, PyDic
     Ok(dict)
 }
 
+/// Converts a value to a Python object.
 pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
     match value {
         Value::Null => Ok(py.None()),
@@ -175,6 +176,7 @@ pub(super) fn written_map(py: Python<'_>, map: &WrittenMap) -> PyResult<Py<PyAny
     class(py, &PART, "Part")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
 }
 
+/// Returns the class `name` of `gocore_etcd._internal.config.written`, cached in `class`.
 fn class<'py>(py: Python<'py>, class: &PyOnceLock<Py<PyAny>>, name: &str) -> PyResult<Bound<'py, PyAny>> {
     let found = class.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
         Ok(py.import("gocore_etcd._internal.config.written")?.getattr(name)?.unbind())

@@ -18,6 +18,7 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct ConfigCandidate(ForkGuarded<Offer>);
 
+/// A candidate that waits for Python's decision, and its manager.
 struct Offer {
     candidate: Mutex<Option<Candidate<Value>>>,
     shared: Arc<Shared>,

@@ -40,7 +40,7 @@ fn no_callback_begins_after_cancelling_has_returned() {
     assert!(matches!(received[..], [Ok(1)]), "{received:?}");
 }
 
-/// The source always has another event, as one that has buffered many.
+/// The source always has another event, like a source that has buffered many.
 #[test]
 fn no_callback_begins_once_closing_has_started() {
     let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
