@@ -126,7 +126,8 @@ impl Drop for Balancer {
     }
 }
 
-/// The command without its last argument, and the settings with what a single process without privileges needs.
+/// The nginx command, to which the caller appends the configuration file, and the configuration, extended so that nginx
+/// runs as one unprivileged process.
 fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String)> {
     const MODULE: &str = "./usr/lib/nginx/modules/ngx_stream_module.so";
     let module = unpacked("libnginx-mod-stream", MODULE)?.join(MODULE);
@@ -139,11 +140,11 @@ fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String)> {
     Ok((command, format!("load_module {module}; daemon off; master_process off; pid pid; events {{}}\n{settings}")))
 }
 
-/// The command without its last argument.
+/// The HAProxy command, to which the caller appends the configuration file.
 fn haproxy() -> Result<Command> {
     let mut command = Command::new(program("haproxy")?);
     let mut libraries = Vec::new();
-    // Which of them it needs depends on the release. If one is missing, its log names it.
+    // Which of these libraries HAProxy needs depends on its release. If one is missing, HAProxy's log names it.
     for package in ["liblua5.3-0", "liblua5.4-0", "libopentracing-c-wrapper0", "libopentracing1", "libjemalloc2"] {
         if let Ok(place) = unpacked(package, "./usr/lib") {
             libraries.push(place.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)));

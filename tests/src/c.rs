@@ -23,8 +23,8 @@ pub fn compiler(program: &str, standard: &str) -> Command {
     compiler
 }
 
-/// Runs a compiler that makes `product`, unless it has made it before with the same arguments from the same files. These
-/// are `sources`, the library's headers, and those in the directories of `-I` and of the first source.
+/// Runs a compiler to build `product`, unless that was built before with the same arguments and input files. The input
+/// files are `sources`, the library's headers, and the headers in the `-I` directories and beside the first source.
 ///
 /// # Errors
 /// The output of the compiler.
@@ -75,7 +75,7 @@ impl Library {
         fs::create_dir_all(dir).with_context(named)?;
         for name in ["libgocore_etcd.so", "libgocore_etcd.so.0"] {
             let link = dir.join(name);
-            // After the clone was moved, a link still leads to the old place.
+            // If the repository was moved, an existing link still points to the old path.
             if fs::read_link(&link).is_ok_and(|to| to != built) {
                 drop(fs::remove_file(&link));
             }
@@ -87,8 +87,9 @@ impl Library {
         Ok(Library { dir: dir.to_owned() })
     }
 
-    /// Compiles a source file to `program`, with additional arguments. It is C++ if its name ends in `cpp`. A program that
-    /// was compiled before in the same way stays, also if the library has changed, but not if it has other functions.
+    /// Compiles a source file to `program`, with additional arguments. It is C++ if its name ends in `cpp`. A program
+    /// that was compiled before in the same way is reused, even if the library has changed, unless the list of its
+    /// exported functions has changed.
     ///
     /// # Errors
     /// The output of the compiler.

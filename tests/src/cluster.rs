@@ -220,6 +220,7 @@ impl Cluster {
         }
     }
 
+    /// The index and the metrics of each member that responds.
     async fn answering(&self) -> Vec<(usize, Metrics)> {
         let mut is_responsive = Vec::new();
         for (i, member) in self.members.iter().enumerate().filter(|(_, member)| member.server.is_responsive()) {

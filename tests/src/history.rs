@@ -6,14 +6,15 @@ use crate::fixtures::SOON;
 use etcd_client::{EventType, WatchOptions};
 use tokio::time::timeout;
 
-/// The token and identity of a leader, without the revision; None if there is no leader.
+/// The fencing token and identity of a leader; None if there is no leader.
 pub type Pair = Option<(i64, String)>;
 
 /// The history of an election, and of a journal key that its leaders write.
 pub struct History {
     /// The leaders in order. The first entry is None.
     pub led: Vec<Pair>,
-    /// The tokens in the journal, each with the token of the leader at that revision.
+    /// The fencing tokens that were written to the journal, each with that of the actual leader at the revision of the
+    /// write.
     pub journal: Vec<(i64, Option<i64>)>,
 }
 

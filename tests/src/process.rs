@@ -153,7 +153,7 @@ impl Agent {
         }
     }
 
-    /// The last lines of the agent, also those that it still writes.
+    /// A handle to the agent's last lines, which also receives the lines that it writes later.
     pub fn last_lines(&self) -> LastLines {
         self.last.clone()
     }

@@ -58,7 +58,7 @@ pub struct Traffic {
 /// Determines the source of a connection, for [`Proxy::mute`].
 type Identify = dyn Fn(SocketAddr) -> Option<usize> + Send + Sync;
 
-/// The source of a connection. It is determined when a source is muted, because that reads much of /proc.
+/// The source of a connection. It is determined only once some source is muted, because the lookup reads much of /proc.
 type Source<'a> = LazyLock<Option<usize>, Box<dyn FnOnce() -> Option<usize> + Send + 'a>>;
 
 /// A proxy in front of one address. Dropping it resets all connections.
@@ -267,7 +267,7 @@ async fn accept(shared: Arc<Shared>) {
 async fn serve(shared: Arc<Shared>, client: TcpStream, from: SocketAddr, epoch: u64) {
     shared.accepted.fetch_add(1, Relaxed);
     shared.open.fetch_add(1, Relaxed);
-    // Other connections must continue meanwhile.
+    // The lookup blocks, and other connections must continue meanwhile.
     let source = Source::new(Box::new(|| tokio::task::block_in_place(|| (shared.identify)(from))));
     match connect(&shared, epoch).await {
         // The client and the target notice the error themselves.

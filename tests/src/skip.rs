@@ -19,7 +19,7 @@ pub fn not_run(what: &str, why: &str) {
     record(&format!("{what}: {why}"));
 }
 
-/// Whether the tests run that are omitted by default, because they take long and check special cases.
+/// Whether the slow tests of special cases, which are omitted by default, run too.
 pub fn runs_all() -> bool {
     env::var_os(ALL).is_some()
 }

@@ -24,7 +24,7 @@ mod users;
 
 /// How long etcd tries to apply a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(7);
-/// How long a member without a leader keeps the streams that ask for one.
+/// How long a member without a leader keeps open the streams that require a leader.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(3);
 /// After so long, a member that is cut off knows that it has no leader.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ pub struct Settings {
     pub is_learner: bool,
     /// The number of members.
     pub members: usize,
-    /// How long a second of the servers takes: etcd may end a lease a little early.
+    /// How long one second on the servers' clock takes in simulated time. If it is shorter, leases expire early.
     pub second: Duration,
     /// How long the cluster is busy with each write.
     pub write: Duration,
@@ -99,7 +99,7 @@ struct Member {
     paths: Paths,
     /// The revision that this member has applied.
     applied: watch::Sender<i64>,
-    /// The newest token that this member knows.
+    /// The number of the newest auth token that this member knows.
     learned: watch::Sender<u64>,
     state: Mutex<MemberState>,
 }
@@ -187,7 +187,7 @@ impl Cluster {
         PbResponseHeader { cluster_id: self.0.settings.id, member_id: member as u64 + 1, revision, raft_term }
     }
 
-    /// The revision that a member has applied, and its changes.
+    /// Subscribes to the revision that a member has applied.
     pub(crate) fn applied(&self, member: usize) -> watch::Receiver<i64> {
         self.0.members[member].applied.subscribe()
     }
@@ -243,7 +243,8 @@ impl Cluster {
         locked(&self.0.store).txn(request, revision)
     }
 
-    /// Renews a lease through `member`. Returns its TTL; 0 if it does not exist.
+    /// Renews a lease through `member`. Returns the member's revision and the TTL, which is 0 if the lease does not
+    /// exist.
     pub(crate) async fn renew(&self, member: usize, lease: i64) -> Result<(i64, i64), RpcError> {
         self.leader_for(member, Instant::now() + REQUEST_TIMEOUT).await?;
         let ttl = locked(&self.0.store).renew(lease, self.tick());
@@ -269,7 +270,7 @@ impl Cluster {
         (after, result)
     }
 
-    /// The term in which `member` reaches a leader.
+    /// Waits until `member` can reach a leader, and returns the raft term. Fails at `deadline`.
     async fn leader_for(&self, member: usize, deadline: Instant) -> Result<u64, RpcError> {
         let mut term = self.0.term.subscribe();
         loop {
@@ -289,7 +290,7 @@ impl Cluster {
         }
     }
 
-    /// Returns when `member` has had no leader for so long that it ends the streams that ask for one.
+    /// Returns when `member` has had no leader for so long that it ends the streams that require a leader.
     pub(crate) async fn without_leader(&self, member: usize) {
         let mut term = self.0.term.subscribe();
         loop {
@@ -307,7 +308,7 @@ impl Cluster {
         }
     }
 
-    /// Whether `member` knows that it has no leader. It then refuses new streams that ask for one.
+    /// Whether `member` knows that it has no leader. It then refuses new streams that require a leader.
     pub(crate) fn has_lost_leader(&self, member: usize) -> bool {
         let since = locked(&self.0.members[member].state).isolated_since;
         self.0.term.borrow().leader.is_none()
@@ -359,13 +360,13 @@ impl Cluster {
             }
             if let Some((_, id)) = next {
                 trace!("etcd: the lease {id:x} has expired");
-                // It exists: nothing has changed since.
+                // The revocation cannot fail, because no lease has changed since this one was selected.
                 let _ = self.commit(|store, _| store.revoke(id)).1;
             }
         }
     }
 
-    /// A connection from `client` to `member`: both ends.
+    /// Connects `client` to `member`. Returns the client's end and the member's end of the connection.
     pub(crate) async fn connect(&self, client: &str, member: usize) -> io::Result<(End, End)> {
         let path = self.0.members.get(member).ok_or(io::ErrorKind::AddrNotAvailable)?.paths.to(client);
         if let Some(end) = locked(&self.0.members[member].state).frozen_until {

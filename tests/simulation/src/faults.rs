@@ -81,6 +81,6 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
 pub(crate) async fn suspend(duration: Duration) {
     SUSPENDED.set(Some(Instant::now() + duration));
     let mut advance = pin!(advance(duration));
-    // The first poll moves the clock. It then lets others run, which is not wanted here.
+    // The first poll advances the clock. A second poll is left out, because other tasks would run before it.
     poll_fn(|cx| Poll::Ready(advance.as_mut().poll(cx).is_ready())).await;
 }

@@ -11,8 +11,7 @@ use libc::{c_int, c_long, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-/// What the clocks show when a simulation begins, in seconds: long after the machine has started, and in the year 2027
-/// for those that show a date.
+/// The initial values of the clocks, in seconds: a long uptime, and a date in 2027 for the real-time clock.
 const UPTIME: u64 = 1_000_000;
 const DATE: u64 = 1_800_000_000;
 
@@ -22,7 +21,7 @@ thread_local! {
     static START: Cell<Option<Instant>> = const { Cell::new(None) };
     /// The simulated time that was read last, in nanoseconds.
     static LAST: Cell<u64> = const { Cell::new(0) };
-    /// tokio reads the clock of the system while it reads its own.
+    /// Prevents recursion: tokio calls `clock_gettime` while we read its clock.
     static IS_READING: Cell<bool> = const { Cell::new(false) };
     static RANDOM: Cell<u64> = const { Cell::new(0) };
     /// The state of the random numbers when the clock was started.
@@ -36,8 +35,8 @@ pub(crate) fn replace(seed: u64) {
     RANDOM.set(seed);
 }
 
-/// Lets the machine draw the random numbers again that it has drawn after its start, as a copy of a virtual machine
-/// does.
+/// Resets the system's random numbers to their state at the start, so that they repeat, as in a clone of a virtual
+/// machine.
 pub(crate) fn repeat_random() {
     RANDOM.set(INITIAL_RANDOM.get());
 }
@@ -47,7 +46,7 @@ pub(crate) fn simulates() -> bool {
     SIMULATES.get()
 }
 
-/// Connects the clock with that of the current runtime.
+/// Makes the simulated system clock follow the clock of the current tokio runtime.
 pub(crate) fn start_clock() {
     START.set(Some(Instant::now()));
     INITIAL_RANDOM.set(RANDOM.get());

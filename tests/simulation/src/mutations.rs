@@ -11,7 +11,7 @@ use crate::world::Options;
 /// How many schedules to try for each mutation. Most are found by one of the first ten.
 const MAX_SCHEDULES: u64 = 500;
 
-/// Each mutation once, also if it changes several places.
+/// Lists each mutation once, even if it has several entries in the table.
 pub fn distinct() -> impl Iterator<Item = &'static Mutation> {
     ALL.chunk_by(|first, second| first.name == second.name).map(|entries| &entries[0])
 }

@@ -49,7 +49,7 @@ pub(crate) enum Direction {
 }
 
 impl Path {
-    /// Until `end`, nothing arrives in this direction. It arrives then.
+    /// Holds back all traffic in this direction until `end`, when it is delivered.
     pub(crate) fn silence(&self, direction: Direction, end: Instant) {
         let until = &mut locked(&self.state).silent_until[direction as usize];
         *until = (*until).max(Some(end));
@@ -70,7 +70,7 @@ impl Path {
 
     /// Establishes a connection: the client's end and the member's end.
     pub(crate) async fn connect(self: &Arc<Self>) -> (End, End) {
-        // The request to connect and the response.
+        // Simulates the TCP handshake: one message in each direction.
         for direction in [Direction::ToMember, Direction::ToClient] {
             tokio::time::sleep(random::millis(1..2) / 4).await;
             while let Some(end) = self.silent_until(direction) {
@@ -112,11 +112,12 @@ struct Wire {
 
 #[derive(Debug, Default)]
 struct Lane {
-    /// The last part is empty if the sender has closed the stream.
+    /// The chunks in transit, each with its arrival time. The last chunk is empty if the sender has closed the stream.
     in_transit: VecDeque<(Instant, Vec<u8>)>,
     bytes: usize,
+    /// The arrival time of the last chunk that was sent. Later chunks must not overtake it.
     latest: Option<Instant>,
-    /// When the receiver has read something last, and when that could have been read.
+    /// When the receiver last read a chunk, and when that chunk was due to arrive.
     read: Option<(Instant, Instant)>,
     reader: Option<Waker>,
     writer: Option<Waker>,

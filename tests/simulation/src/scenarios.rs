@@ -26,7 +26,7 @@ mod watch;
 /// A scenario with a name, by which it can be repeated.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
-    /// `lock`, …
+    /// The name for `--scenario`, such as `lock`.
     pub name: &'static str,
     run: fn(&Options, Settings) -> Report,
 }

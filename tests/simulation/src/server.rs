@@ -130,8 +130,8 @@ impl Member {
         responses.finish(result?)
     }
 
-    /// A change for which the caller needs permission for these keys. The token is checked when the request arrives,
-    /// and the permissions when the change is committed.
+    /// Applies a change that needs permission for `keys`. The auth token is checked when the request arrives, and the
+    /// permissions when the change is committed.
     async fn change<T>(
         &self,
         keys: Vec<KeyRange>,
@@ -143,7 +143,7 @@ impl Member {
         Ok((revision, result?))
     }
 
-    /// A change that a full store refuses.
+    /// Like `change`, but fails if the store is full.
     async fn write<T>(
         &self,
         keys: Vec<KeyRange>,
@@ -186,7 +186,7 @@ impl Member {
         }
         let revision = self.revision(false).await?;
         self.cluster.permit(self.caller()?, &request.ranges())?;
-        // It changes nothing, but the function is that of a transaction that writes.
+        // This transaction only reads, so it needs no proposal.
         Ok((revision, self.cluster.read_txn(request, revision)?))
     }
 

@@ -13,7 +13,7 @@ mod txn;
 
 pub(crate) use self::lease::Tick;
 
-/// The events of a delete and a put, as etcd numbers them.
+/// The event types of a put and a delete, as etcd numbers them.
 pub(crate) const PUT: i32 = 0;
 pub(crate) const DELETE: i32 = 1;
 
@@ -91,14 +91,15 @@ impl Store {
         Ok(PbRangeResponse { header: None, kvs: kvs.collect(), more, count })
     }
 
+    /// The keys of a range as they are at `revision`.
     fn within(&self, key: &[u8], end: &[u8], revision: i64) -> impl Iterator<Item = &PbKeyValue> {
         let (key, end) = (key.to_vec(), end.to_vec());
         let keys = self.keys.range(key.clone()..).take_while(move |(at, _)| contains(&key, &end, at));
         keys.filter_map(move |(_, states)| newest(states, revision))
     }
 
-    /// Changes the store in one revision. `change` gets the number that this revision will have, and returns what it
-    /// did.
+    /// Changes the store in one revision. `change` gets the number of that revision, and its result is returned. If it
+    /// changes no key, the revision does not increase.
     fn commit<T>(&mut self, change: impl FnOnce(&mut Self, i64) -> T) -> T {
         let next = self.revision + 1;
         let result = change(self, next);
@@ -177,7 +178,8 @@ impl Store {
     }
 }
 
-/// Whether a range has this key: without an end it is one key, and up to `\0` all that follow.
+/// Whether a range contains `key`. An empty `end` means the single key `start`, and `\0` means all keys from `start`
+/// on.
 pub(crate) fn contains(start: &[u8], end: &[u8], key: &[u8]) -> bool {
     match end {
         [] => key == start,
@@ -186,6 +188,7 @@ pub(crate) fn contains(start: &[u8], end: &[u8], key: &[u8]) -> bool {
     }
 }
 
+/// The state of a key at `revision`, given all its states. None if it did not exist then.
 fn newest(states: &[(i64, Option<PbKeyValue>)], revision: i64) -> Option<&PbKeyValue> {
     states.iter().rev().find(|(since, _)| *since <= revision)?.1.as_ref()
 }

@@ -15,7 +15,7 @@ use crate::rpc_error::{self, RpcError};
 pub(crate) const NAME: &str = "worker";
 pub(crate) const PASSWORD: &str = "worker's secret";
 
-/// The tokens that one member knows, and until when if they are not used.
+/// The auth tokens that one member knows, each with the time at which it expires unless it is used.
 #[derive(Debug, Default)]
 pub(crate) struct Tokens(BTreeMap<u64, Instant>);
 
@@ -28,7 +28,7 @@ impl Tokens {
         self.0.clear();
     }
 
-    /// Uses a token, which then lives for `ttl`.
+    /// Checks a token, and extends its lifetime to `ttl` from now.
     fn renew(&mut self, token: &str, now: Instant, ttl: Duration) -> Result<(), RpcError> {
         let number = token.strip_prefix(NAME).and_then(|number| number.strip_prefix('.')?.parse().ok());
         let until = number.and_then(|number: u64| self.0.get_mut(&number)).filter(|until| **until > now);
@@ -56,7 +56,7 @@ pub(crate) struct Users {
     ttl: Option<Duration>,
     /// The user has all permissions below this prefix.
     prefix: &'static str,
-    /// Changes with the permissions.
+    /// Incremented whenever the permissions change.
     version: u64,
     pub(crate) issued: u64,
 }
@@ -76,12 +76,12 @@ impl Users {
         if is_right { Ok(()) } else { Err(rpc_error::WRONG_PASSWORD) }
     }
 
-    /// An operator changes something. Requests in flight are refused.
+    /// Records that an operator has changed the permissions. Requests in flight are then refused.
     pub(crate) fn change(&mut self) {
         self.version += 1;
     }
 
-    /// Who has sent a request with this token to the member with these `tokens`.
+    /// Identifies the sender of a request by its auth token. `tokens` are those of the member that received it.
     pub(crate) fn identify(&self, token: Option<&str>, tokens: &mut Tokens, now: Instant) -> Result<Caller, RpcError> {
         if let (Some(ttl), Some(token)) = (self.ttl, token) {
             tokens.renew(token, now, ttl)?;
@@ -89,7 +89,7 @@ impl Users {
         Ok(Caller { has_token: token.is_some(), version: self.version })
     }
 
-    /// Refuses a request for keys of which the user may not read or write one.
+    /// Refuses a request if the user lacks the permission for any of its keys.
     pub(crate) fn permit(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), RpcError> {
         let is_allowed = |range: &KeyRange| {
             let (KeyRange(key, end), prefix) = (range, self.prefix.as_bytes());
@@ -112,7 +112,7 @@ fn end_of(prefix: &[u8]) -> Vec<u8> {
     end
 }
 
-/// A key, and the end of the range if there are more.
+/// A key and a range end. The range end is empty for a single key.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyRange(pub(crate) Vec<u8>, pub(crate) Vec<u8>);
 

@@ -20,7 +20,7 @@ use crate::log::{self, Detail, Log};
 use crate::network::locked;
 use crate::{machine, random, server, trace, users};
 
-/// A scenario that takes longer in simulated time waits for something that never happens.
+/// The limit of a scenario in simulated time. One that takes longer is considered to hang.
 const MAX_DURATION: Duration = Duration::from_secs(3600);
 
 /// What a run depends on.
@@ -95,7 +95,8 @@ impl World {
         self.process(name).run(connecting).await
     }
 
-    /// The process of the client `name`. What uses the client should run in it.
+    /// The simulated process of the client `name`. Tasks that use the client should run in it, so that they are frozen
+    /// with it.
     pub fn process(&self, name: &str) -> Process {
         locked(&self.processes).entry(name.to_owned()).or_default().clone()
     }
@@ -129,7 +130,7 @@ fn run_on_this_thread<F: Future<Output = ()> + Send + 'static>(
     settings: Settings,
     scenario: impl FnOnce(World) -> F,
 ) -> Report {
-    // Only with a clock: a real socket would panic.
+    // The runtime has timers but no I/O driver, so any use of a real socket panics.
     let runtime = Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -175,7 +176,8 @@ fn catch_panics() {
     });
 }
 
-/// Connects to `m0.client:2379`: the member 0, on the path of this client. Any host may have a balancer instead.
+/// Returns the function with which clients connect. The address `m0.client:2379` leads to member 0, over the network
+/// path of `client`. If the host has a balancer, the connection goes there instead.
 fn dial(cluster: Cluster, balancers: Balancers) -> simulation::Dial {
     Arc::new(move |address| {
         let (cluster, balancers, address) = (cluster.clone(), balancers.clone(), address.to_owned());

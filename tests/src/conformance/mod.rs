@@ -58,7 +58,8 @@ impl Responses {
     }
 }
 
-/// A key with all that etcd stores of it. Without values, etcd 3.7 leaves out the lease too.
+/// Formats a key with its value, revisions, version and lease. Without a value the lease is shown as 0, because etcd
+/// 3.7 omits it when only keys are read.
 fn describe(kv: &etcd_client::KeyValue) -> String {
     let (key, value) = (String::from_utf8_lossy(kv.key()), String::from_utf8_lossy(kv.value()));
     let lease = if kv.value().is_empty() { 0 } else { kv.lease() };

@@ -34,8 +34,8 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
     next(responses, &mut stream).await;
 }
 
-/// Reads responses until `count` events have arrived, or, for none, until the next response. etcd may divide them in
-/// any way.
+/// Reads responses until `count` events have arrived, or one response if `count` is 0. etcd may split the events among
+/// responses in any way.
 async fn events(responses: &mut Responses, stream: &mut WatchStream, count: usize) {
     let mut events = Vec::new();
     loop {

@@ -28,7 +28,7 @@ struct State {
     ignores_syn: bool,
     /// Our own connection, which fills the accept queue while SYNs are ignored.
     plug: Option<BlockingStream>,
-    /// The local addresses of earlier plugs. They are still in the accept queue and must be skipped.
+    /// The local addresses of earlier `plug` connections. They are still in the accept queue and must be skipped.
     pulled: Vec<SocketAddr>,
     /// Connections that were established before the socket was closed.
     arrived: VecDeque<(TcpStream, SocketAddr)>,

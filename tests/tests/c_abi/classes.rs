@@ -243,8 +243,8 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 /// C functions, or prefixes of their names, that have no C++ form yet.
 const NOT_YET: [&str; 0] = [];
 
-/// C functions that need no C++ form: the version is a macro, and C++ returns copies, with the metadata in a map, and
-/// ranges that have the next page. It picks with the function that reports errors.
+/// C functions that need no C++ form. In C++, the version is a macro, results are copies with the metadata in a map,
+/// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
 const WITHOUT: &[&str] = &[
     "gocore_etcd_abi_version",
     "gocore_etcd_instance_clone",

@@ -32,10 +32,10 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
             under(function, "Ownership");
         }
         let given = function.parameters.iter().filter(|one| one.place_for().is_some_and(|of| of.ends_with('*')));
-        // The arguments of `main` stay the caller's.
+        // The arguments of `main` remain owned by the caller.
         let given = given.filter(|one| one.name != "argv");
         for Item { name, .. } in given {
-            // The star of an output parameter was removed with those of the comment.
+            // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
             let owned = under(function, "Ownership");
             let of_the_caller = owned.split("the caller frees").nth(1).unwrap_or_default();
             assert!(of_the_caller.contains(&format!("` {name}`")), "{}: who frees {name}: {owned}", function.name);

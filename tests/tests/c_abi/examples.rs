@@ -26,7 +26,7 @@ async fn line(program: &mut Agent) -> Option<String> {
     Some(event.body.as_str().expect("plain text").to_owned())
 }
 
-/// What these examples say.
+/// The lines that these examples print.
 const EXPECTED_OUTPUT: [(&str, &[&str]); 3] = [
     ("job", &["exporting", "finished"]),
     ("lock", &["waiting for the lock", "holding /go-core/locks/jobs/report", "the report was written", "unlocked"]),
@@ -124,7 +124,7 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
     }
 }
 
-/// The settings come from a file and from etcd above it. Each change is reported, an invalid one changes nothing, and
+/// The settings come from a file with an overlay in etcd. Each change is reported, an invalid one changes nothing, and
 /// the setting `end` ends the example.
 #[tokio::test]
 async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_end() {
@@ -200,7 +200,7 @@ async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_a
         return skip_unsupported("the examples for gRPC in C++", "there is no grpc++");
     };
     let flags = String::from_utf8_lossy(&flags.stdout).into_owned();
-    // The libraries stand before the program that needs them.
+    // The libraries come before the program on the command line, so the linker must not drop them as unused.
     let flags: Vec<_> = ["-Wl,--no-as-needed"].into_iter().chain(flags.split_whitespace()).collect();
     let example = |name: &str| compile_with(&root().join(name).to_string_lossy(), &flags);
     let (serving, calling) = (example("examples/cpp/grpc_server.cpp"), example("examples/cpp/grpc_client.cpp"));

@@ -80,7 +80,7 @@ pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     program
 }
 
-/// The path of what is compiled from `source` in a certain `way`.
+/// The path of the program that is compiled from `source`. `way` distinguishes different builds of one source.
 pub(crate) fn program(source: &Path, way: &impl Hash) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     (source, way).hash(&mut hasher);
@@ -120,7 +120,7 @@ pub(crate) async fn run_under_memcheck(program: PathBuf, endpoints: Vec<String>,
         let mut command = Command::new("timeout");
         command.args(["500", "valgrind", "--quiet", "--error-exitcode=99", "--leak-check=full"]);
         command.arg("--fair-sched=yes").args(args);
-        // A program with its own operator new keeps it.
+        // valgrind must not replace an `operator new` that the program defines.
         command.arg("--soname-synonyms=somalloc=nouserintercepts");
         command.arg(program).args(endpoints);
         succeeded(command)

@@ -1,5 +1,5 @@
-//! What is installed, and what only the installed static library shows. `tests/dist` builds programs with pkg-config and
-//! with CMake.
+//! Tests the installed files, and the properties of the installed static library. `tests/dist` builds programs with
+//! pkg-config and with CMake.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
 
-/// What is installed beside the libraries, and how.
+/// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
 const PARTS: [&str; 7] =
     ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
@@ -29,7 +29,7 @@ impl Installed {
     fn new() -> Self {
         let prefix = library_dir().join("moved here");
         let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(library);
-        // Their content is not compared, because reading it takes seconds.
+        // The libraries are compared by modification time, because reading them takes seconds.
         let versions =
             format!("{:?}", [&shared, &archive].map(|file| file.metadata().and_then(|file| file.modified())));
         let made = made(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
@@ -172,7 +172,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
     nm.args(["-g", "--defined-only", "--format=posix"]).arg(installed.prefix().join("lib/libgocore_etcd.a"));
     let symbols = String::from_utf8(succeeded(nm).stdout).expect("text");
     let mut defined: Vec<_> = symbols.lines().filter_map(|line| line.split_once(' ')).map(|(name, _)| name).collect();
-    // The names of the files.
+    // Removes the lines that are file names.
     defined.retain(|name| !name.starts_with('/'));
     defined.sort_unstable();
     let listed = fs::read_to_string(root().join("ffi/abi/symbols.txt")).expect("it is committed");

@@ -114,7 +114,7 @@ impl Header {
 
     /// Whether the documentation says that this parameter may be NULL.
     pub(crate) fn nullable(&self, function: &Function, parameter: &str) -> bool {
-        // The stars of output parameters were removed with those of the comment.
+        // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
         let says = |doc: &str| {
             ["`{}` may be NULL", "`{}` (which may be NULL)", "` {}` (which may be NULL)"]
                 .iter()

@@ -29,7 +29,7 @@ enum Expected {
     Status(&'static str),
     /// Any result except a crash or an internal error.
     Survived,
-    /// The same, without a place for the error.
+    /// Like `Survived`, for a call without an output parameter for the error.
     Unseen,
 }
 
@@ -117,13 +117,13 @@ impl Walk {
         pointer.unwrap_or_else(|| panic!("{}: {length} is the length of nothing", function.name))
     }
 
-    /// The possible errors in a pointer to bytes or to an array, and in its length.
+    /// The invalid cases for a pointer to bytes or to an array, and for its length.
     fn lengths(name: &str, pointer: &str, length: &str) -> Vec<Case> {
         let huge = format!("{pointer} = \"x\"; {length} = (size_t)-1;");
         vec![refused(name, format!("{pointer} = NULL; {length} = 3;")), refused(name, huge)]
     }
 
-    /// The possible errors in a number, or in a pointer without a length.
+    /// The invalid cases for a number, or for a pointer without a length.
     fn scalar(&self, of: &str, name: &str, variable: &str) -> Vec<Case> {
         let set = |value: &str| format!("{variable} = {value};");
         match of {
@@ -145,8 +145,8 @@ impl Walk {
         }
     }
 
-    /// The possible errors in a struct that is accessed through `variable`. An error in its size is reported with the
-    /// name of the pointer to it.
+    /// The invalid cases for a struct that is accessed through `variable`. An invalid size is reported with the name of
+    /// the pointer to the struct.
     fn inside(&self, of: &str, variable: &str, pointer: &str, name: &str, above: &[&str]) -> Vec<Case> {
         let fields = self.header.fields(of);
         let mut cases = Vec::new();
@@ -196,7 +196,7 @@ impl Walk {
         cases
     }
 
-    /// All possible errors in one call.
+    /// All cases for one function.
     fn cases(&self, function: &Function) -> Vec<Case> {
         let mut cases = Vec::new();
         for parameter in &function.parameters {
@@ -228,8 +228,8 @@ impl Walk {
                 cases.push(refused(name, format!("{variable} = NULL;")));
             }
             cases.extend(self.scalar(of, name, &variable));
-            // Names in etcd are not blank. Names of files may be: their functions begin with a path instead of a
-            // handle.
+            // Names in etcd must not be blank, but file names may be. The functions for files take a path instead of a
+            // handle as their first parameter.
             let is_name = of == "const char *" && ["key", "name", "identity"].contains(&name.as_str());
             if is_name && function.parameters[0].points_to().is_some() {
                 cases.push(refused(name, format!("{variable} = \" \";")));
@@ -238,7 +238,7 @@ impl Walk {
                 cases.extend(self.inside(inner, &format!("s_{name}"), &variable, name, &[inner]));
             }
         }
-        // A call without errors must be accepted. Otherwise the cases above would prove nothing.
+        // A call with valid arguments must be accepted. Otherwise the cases above would prove nothing.
         cases.push(case(Expected::Accepted, ""));
         cases.push(case(Expected::Unseen, ""));
         cases
@@ -305,12 +305,12 @@ impl Walk {
     }
 }
 
-/// A call whose result must fulfil the condition. It has none if the condition is empty.
+/// A C statement that checks the result of `call` against `condition`, or only makes the call if `condition` is empty.
 fn checked(call: &str, condition: &str) -> String {
     if condition.is_empty() { format!("    {call};\n") } else { format!("    CHECK({call} {condition});\n") }
 }
 
-/// The possible errors in an array of strings.
+/// The invalid cases for an array of strings.
 fn texts(name: &str, variable: &str) -> Vec<Case> {
     let array = |second: &str| {
         format!("const char *const wrong[] = {{\"a\", {second}}}; {variable} = wrong; {variable}_len = 2;")
@@ -388,7 +388,7 @@ fn program() -> (String, usize) {
                 program += &walk.call(function, &case);
                 count += 1;
             }
-            // Without a further page, or to make a source, no client is needed.
+            // Two functions need no open client: reading the next page when there is none, and opening a source.
             let needs_client = function.parameters[0].name == "client" && !function.name.contains("_client_");
             if needs_client
                 && !["gocore_etcd_kv_next_page", "gocore_etcd_config_source_open"].contains(&&*function.name)

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use crate::fixtures::{SOON, as_user, client_of_user, connected};
 
 const TOKEN_TTL: Duration = Duration::from_secs(2);
-/// When a token has expired for certain.
+/// The time without requests after which an auth token has certainly expired.
 const EXPIRED: Duration = Duration::from_secs(4);
 const TTL: Duration = Duration::from_secs(5);
 

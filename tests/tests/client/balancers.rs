@@ -1,4 +1,4 @@
-//! Behind a load balancer or a proxy, one bad member of three costs no lock and no instance.
+//! Behind a load balancer or a proxy, no lock and no instance is lost if one of three members fails.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ impl Holder {
         Holder { name, client, lock, instance, lease, watch }
     }
 
-    /// What went wrong. A change of `/news` was made at `revision`, long ago.
+    /// Lists what went wrong for this client. Its watch must have reported the change of `/news` at `revision` by now.
     async fn problems(&mut self, revision: i64) -> Vec<String> {
         let reported = async {
             while !matches!(

@@ -37,7 +37,7 @@ async fn until_refused(client: &Client, id: &str) {
 async fn a_tie_between_two_clusters_is_an_error_that_names_both() {
     let (one, other) = tokio::join!(Server::plain(), Server::plain());
     let ids = [cluster_id(&one).await, cluster_id(&other).await];
-    // Another spelling of an address has no vote of its own.
+    // A second spelling of the same address does not count twice toward the majority.
     let spelling = one.endpoint().replace("127.0.0.1", "127.1");
     let config = ClientConfig::new([one.endpoint(), spelling, other.endpoint()]);
     let error = refused_as(ErrorKind::Unavailable, config.clone(), &["majority", &ids[0], &ids[1]]).await;
@@ -112,7 +112,7 @@ async fn behind_one_address_a_stray_member_gets_no_write_and_delivers_no_event()
     let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
     let revision = ours.client().await.put("/k", "ours", None).await.expect("put").header().expect("header").revision();
     stray.client().await.put("/k", "stray", None).await.expect("put");
-    // The first connection decides. The first two watch streams then reach the stray member.
+    // The first connection determines the client's cluster. The first two watch streams then reach the stray member.
     let members = [&ours, &stray, &stray, &ours, &stray, &ours, &ours].map(Server::address).to_vec();
     let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), members).await;
     let client = client([address.to_string()]).await;

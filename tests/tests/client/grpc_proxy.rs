@@ -28,7 +28,8 @@ async fn changed(watch: &mut KvWatch) -> String {
     }
 }
 
-/// The proxy answers the creation of a watch on a range that it already watches before earlier ones.
+/// If the proxy already watches a range, it confirms a new watch of that range before watches that were requested
+/// earlier.
 #[tokio::test]
 async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other() {
     let server = Server::plain().await;
@@ -42,7 +43,7 @@ async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other()
         let ranges = [Range::prefix(format!("/{round}/a/")), known.clone(), Range::prefix(format!("/{round}/b/"))];
         let start = WatchOptions::new().start_revision(revision + 1);
         let mut watches = ranges.map(|range| ours.kv().watch_with(range, start).expect("watch"));
-        // Each watch begins with the first call.
+        // A watch starts only at the first call of `next`.
         let keys = [format!("/{round}/a/k"), format!("/known/{round}"), format!("/{round}/b/k")];
         let [a, b, c] = &mut watches;
         let (put, seen) = tokio::join!(

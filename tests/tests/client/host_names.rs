@@ -46,7 +46,8 @@ fn resolve_to(numbers: &[u8]) {
     fs::write(env::var_os(HOSTS).expect("its own /etc/hosts"), lines).expect("the file can be written");
 }
 
-/// Passes `127.0.0.11`, `127.0.0.12`, … to the members, all at one port. Returns the endpoint with the name.
+/// Forwards `127.0.0.11`, `127.0.0.12`, … to the members, all on the same port. Returns an endpoint with the host name
+/// and that port.
 async fn listen_for(members: &[SocketAddr]) -> (String, Vec<JoinSet<()>>) {
     let (mut port, mut running) = (0, Vec::new());
     for (n, member) in (11..).zip(members) {

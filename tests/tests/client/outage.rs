@@ -74,7 +74,7 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
         let failed = calls_until(&ours, async {
             fault.inject(&mut cluster, victim);
             let kv = ours.kv().with_timeout(Duration::from_secs(1));
-            // The calls go to all members in turn that are in use.
+            // Calls go to all usable members in turn.
             let others = async || {
                 for _ in 0..10 {
                     kv.put("/k", "v").await.ok()?;

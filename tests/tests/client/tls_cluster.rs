@@ -52,7 +52,8 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
     timeout(3 * SOON, reported).await.expect("reported, although the member is still alone");
     assert!(!cluster.server(alone).metrics().await.has_leader(), "it is still alone");
-    // A fixed sleep, because nothing may happen. Without renewals, both would expire in this time.
+    // A fixed sleep, because nothing may happen. Without renewals, the lock and the leadership would expire in this
+    // time.
     tokio::time::sleep(TTL + TTL / 4).await;
     assert!(lock.is_held() && leadership.is_leader());
     loop {

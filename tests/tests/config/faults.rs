@@ -88,7 +88,7 @@ async fn in_a_restored_cluster_a_save_replaces_the_restored_keys_too() {
     server.restore(backup);
     server.restart().await;
 
-    // The source knows `a` as it is stored now, but not `b`, which the restore has restored.
+    // The source knows `a` as it is stored now, but not `b`, which came back with the backup.
     eventually(SOON, "etcd is back", async || client.kv().get("/other").await.ok()).await;
     let revision = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
     assert!(revision < seen.revision, "{revision} after {}", seen.revision);

@@ -107,7 +107,7 @@ async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
     assert_eq!(keys(&client, "").await, before);
     source.rollback(1).await.expect("rollback");
     assert!(plain.load().await.expect("load").flat() == large(1_500_000, "a").flat());
-    // The most operations that two levels of transactions hold.
+    // 2727 values need the most operations that fit into two levels of nested transactions.
     for (count, value) in [(2727, 1), (2727, 2), (101, 3)] {
         source.save(&leaves(count, value)).await.expect("save");
     }

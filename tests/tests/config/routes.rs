@@ -1,4 +1,4 @@
-//! Whatever route a file takes, a program reads what it would have read from the file.
+//! However a configuration file is saved and loaded again, a program reads the same values as from the original file.
 
 use std::collections::BTreeMap;
 use std::fs;

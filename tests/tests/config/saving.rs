@@ -41,7 +41,8 @@ async fn names_of_entries_are_loaded_as_they_were_saved() {
         client.config_source("app").expect("a new source").load().await.expect("load").nested(),
         document.nested()
     );
-    // What an operator puts has no comment. The names of its neighbours show how to read it.
+    // A key that an operator puts has no comment with its path. The paths of the neighbouring keys show how to split
+    // it.
     client.kv().put(format!("{PREFIX}labels.k8s.io/app"), "db").await.expect("put");
     let labels = source.load().await.expect("load").get("labels").expect("labels").clone();
     assert_eq!(labels.as_map().expect("a map")["k8s.io/app"], "db".into());

@@ -172,7 +172,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     assert_eq!(reported.next().await, "80 -> 2");
     assert!(manager.last_error().is_none());
 
-    // This one waits.
+    // This manager waits until etcd is available.
     proxy.refuse();
     let waiting = in_etcd(&client, settings("a", 80)).await;
     let pass = async {

@@ -12,7 +12,7 @@ async fn given_flags_override_what_is_stored_and_are_never_written() {
     let arguments = manager.parse_args(["run", "--server.port", "2"], &FlagOptions::new()).expect("valid");
     assert_eq!(arguments.rest, ["run"]);
     assert!(arguments.help.contains("--max-connections INT  (default: 10)"), "{}", arguments.help);
-    // Settings of the manager may follow.
+    // The manager's options can still be set after the flags.
     let manager = manager.save_defaults(false);
     assert_eq!(*manager.read().await.expect("read"), settings("file", 2));
     manager.write(settings("new", 2)).await.expect("write");

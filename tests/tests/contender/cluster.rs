@@ -49,7 +49,8 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     }
 }
 
-/// A client of two members. Its streams are at `near`. Its requests alternate, and the next one goes to `near`.
+/// A client of two members. Its streams are connected to `near`. Its requests alternate between the two, and the next
+/// one goes to `near`.
 async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client {
     cluster.proxy(far).refuse();
     let ours = client([near, far].map(|i| cluster.endpoints()[i].clone())).await;

@@ -43,7 +43,7 @@ pub(crate) async fn compact(etcd: &etcd_client::Client, revision: i64) {
     etcd.kv_client().compact(revision, physical).await.expect("compact");
 }
 
-/// Checks that the same owner still holds it, both locally and in etcd.
+/// Checks that the same owner still holds the lock or leadership, both locally and in etcd.
 pub(crate) async fn still_owns(owned: &Owned, token: i64) {
     assert!(owned.is_held(), "it was lost: {:?}", owned.loss_reason());
     assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "no loss was reported");

@@ -50,7 +50,7 @@ async fn of_many_hosts_exactly_one_starts_each_period() {
 async fn a_period_is_due_at_its_start_and_its_run_is_listed() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    // So long that it does not end during the test.
+    // The period is so long that it does not end during the test.
     let every = Duration::from_secs(1_500_000_000);
     let run = client.once("a/job", every).await.expect("once").expect("the first");
     assert_eq!((run.due(), run.attempt(), run.key()), (UNIX_EPOCH + every, 1, "/go-core/locks/a/job"));

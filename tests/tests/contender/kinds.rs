@@ -72,7 +72,7 @@ impl Kind {
         eventually(SOON, &what, async || (self.contenders(etcd, key).await.len() == count).then_some(())).await;
     }
 
-    /// Waits until another client can acquire it, and releases it.
+    /// Waits until another client can acquire the lock or leadership, and releases it.
     pub(crate) async fn until_free(self, other: &Client, key: &str, ttl: Duration) {
         let free = async || self.try_acquire(other, key, ttl).await.expect("a try on the healthy path");
         let owned = eventually(SOON, "another client can acquire it", free).await;
@@ -118,7 +118,7 @@ impl Owned {
         }
     }
 
-    /// Returns when it is no longer held, and whether it was lost.
+    /// Waits until the lock or leadership is no longer held. Returns whether it was lost.
     pub(crate) async fn loss(&self) -> bool {
         either!(self, it => {
             it.lost().await;

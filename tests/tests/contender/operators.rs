@@ -22,7 +22,8 @@ const GUARANTEED: Duration = Duration::from_millis(100);
 /// The timeout for each round, for busy machines.
 const AT_ONCE: Duration = Duration::from_secs(2);
 
-/// Waits until it is lost, and checks that every call reports it. Returns the time since `since`.
+/// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns the time since
+/// `since`.
 async fn is_lost_at_once(what: &str, owned: &Owned, since: Instant) -> Duration {
     let lost = timeout(AT_ONCE, owned.loss()).await;
     let took = since.elapsed();
@@ -37,7 +38,8 @@ async fn is_lost_at_once(what: &str, owned: &Owned, since: Instant) -> Duration 
     took
 }
 
-/// Acquires it. Calls again if the session was the one that an operator has just ended.
+/// Acquires the lock or leadership. Tries again if the attempt used the session whose lease an operator has just
+/// revoked.
 async fn acquire_again(kind: Kind, client: &Client) -> Owned {
     let acquire = async || match kind.acquire(client, "k", TTL).await {
         Err(error) if error.kind() == ErrorKind::Lost => None,
@@ -109,11 +111,12 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
         contending.push((kind, held, kind.waiting(&queued, "k", TTL)));
     }
-    // Two session records, the owners' keys, and the predecessors of the waiters.
+    // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
     until_watched(&server, 6).await;
     proxy.hold_answers();
     for (kind, held, _) in &contending {
-        // The event for its turn comes first, but its key is deleted before it can check the queue.
+        // The waiter first gets the delete event of its predecessor, but its own key is deleted before it can check the
+        // queue.
         held.release().await.expect("release");
         etcd.kv_client().delete(kind.contenders(&etcd, "k").await.remove(0), None).await.expect("delete");
     }
@@ -124,7 +127,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
     }
 }
 
-/// A program may have a slow log.
+/// Logging may be slow, and must not delay the signal.
 #[tokio::test]
 async fn a_loss_is_signalled_before_it_is_logged() {
     let server = Server::plain().await;

@@ -54,14 +54,14 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
         contending.push((kind, held, kind.waiting(&queued, "k", TTL)));
     }
-    // Two session records, the owners' keys, and the predecessors of the waiters.
+    // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
     until_watched(&server, 6).await;
     proxy.cut();
     let mut waiting = Vec::new();
     for (kind, held, waiter) in contending {
         let name = kind.contenders(&etcd, "k").await.remove(0);
         held.release().await.expect("release");
-        // From here on, its name can be used by the next contender of its session.
+        // From here on, the next contender of the same session can reuse the name of this key.
         drop(held);
         waiting.push((waiter, kind.waiting(&holder, "k", TTL)));
         kind.until_contenders(&etcd, "k", 2).await;

@@ -13,7 +13,7 @@ use crate::kinds::{KINDS, Kind, Owned, outcome};
 /// Much longer than every timeout here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);
 
-/// Acquires it as soon as etcd is back.
+/// Acquires the lock or leadership as soon as etcd is available again.
 async fn acquired(kind: Kind, client: &Client, key: &str) -> Owned {
     let acquire = async || kind.acquire(client, key, TTL).await.ok();
     eventually(SOON, &format!("{kind:?} {key} is free"), acquire).await
@@ -52,7 +52,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
         lost.push(acquired(*kind, &before, "acquired again").await);
         waiters.push(kind.waiting(&after, "kept", TTL));
     }
-    // The records of both sessions, four keys of each kind, and the predecessors of the waiters.
+    // The watched keys are the records of both sessions, four keys of each kind, and the predecessors of the waiters.
     until_watched(&server, 2 + 2 * 4 + 2).await;
 
     server.restore(backup);

@@ -77,7 +77,7 @@ async fn readers_hold_together_and_do_not_overtake_a_waiting_writer() {
     }
 }
 
-/// Above 32, a waiter watches the queue instead of single keys.
+/// If the limit is above 32, a waiter watches the whole queue instead of single keys.
 #[tokio::test]
 async fn the_next_waiter_gets_whichever_permit_is_released() {
     let server = Server::plain().await;
@@ -147,7 +147,7 @@ async fn every_foreign_contender_is_a_writer_and_keys_of_longer_names_are_ignore
     for name in ["0", "}", "\u{7f}", "é"] {
         let writer = format!("/go-core/locks/k/{name}");
         put(&etcd, writer.as_str(), "", 0).await;
-        // They are newer than the writer, and sort before, among and after the shared contenders.
+        // These keys are newer than the writer's, and sort before, among and after those of the shared contenders.
         for longer in ["1/a", "~/a", "~/~b", "ü/a"] {
             put(&etcd, format!("/go-core/locks/k/{longer}"), "", 0).await;
         }

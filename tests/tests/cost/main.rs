@@ -27,7 +27,7 @@ impl Meter {
         Meter { before: server.metrics().await }
     }
 
-    /// (requests, proposals)
+    /// Returns the numbers of requests and of proposals since `open`.
     async fn close(self, server: &Server) -> (u64, u64) {
         let after = server.metrics().await;
         // After connecting, the client reads the server's version in the background with a Status request.
@@ -105,7 +105,7 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
         least_messages = least_messages.min(renewals().await - before);
     });
     assert_eq!(cost.await, (0, 0));
-    // The interval varies by a tenth, and one renewal may fall on either side of the limit.
+    // The renewal interval has a jitter of 10%, and one renewal may fall just inside or outside the measured time.
     assert!((THIRDS - 1..=THIRDS + 1).contains(&least_messages), "{least_messages} messages in {THIRDS} thirds");
     assert!(lock.is_held());
 }

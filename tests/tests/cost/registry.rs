@@ -34,7 +34,7 @@ async fn registering_costs_two_requests_and_updating_and_deregistering_one_each(
 async fn a_published_key_costs_what_a_registration_costs_and_creating_a_key_one_request() {
     let server = Server::plain().await;
     let kv = warm(&server).await.kv();
-    // Opens the streams that all share.
+    // Opens the streams that all published keys share.
     let _other = kv.publish("/other", "", TTL).await.expect("publish");
     let view = kv.view("/other").expect("view");
     view.wait_synced(1).await.expect("synced");

@@ -46,7 +46,8 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
         tokio::time::sleep(Duration::from_millis(200)).await;
         (cost.close(&server).await == (0, 0)).then_some(())
     };
-    // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. Those who must wait on read twice.
+    // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. A waiter that wakes up but must keep
+    // waiting reads twice.
     for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
         eventually(SOON, "no client sends anything", is_quiet).await;
         let cost = least(&server, async || {

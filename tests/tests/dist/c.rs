@@ -30,7 +30,8 @@ fn by_pkg_config(user: &User, libraries: &Path) -> PathBuf {
     program
 }
 
-/// Builds a project that gets the library with `how`, and returns its program in C and that in C++.
+/// Builds a CMake project that imports the library with the commands in `how`. Returns its C program and its C++
+/// program.
 fn by_cmake(user: &User, name: &str, how: &str, prefix: &Path) -> [PathBuf; 2] {
     let project = user.place(name);
     fs::create_dir(&project).expect("a directory");
@@ -142,7 +143,7 @@ async fn the_packages_of_fedora_work_in_a_root_of_their_own() {
 async fn serves_below(user: &User, prefix: &Path, libraries: &str) {
     let endpoint = user.server.endpoint();
     user.runs(user.command(by_pkg_config(user, &prefix.join(libraries))).arg(&endpoint)).await;
-    // The CMake of Fedora has this setting, that of Debian has not.
+    // Fedora's CMake has this setting by default, and Debian's does not.
     let find = "set_property(GLOBAL PROPERTY FIND_LIBRARY_USE_LIB64_PATHS ON)\nfind_package(gocore_etcd REQUIRED)";
     for program in by_cmake(user, "found", find, prefix) {
         user.runs(user.command(program).arg(&endpoint)).await;

@@ -31,7 +31,7 @@ fn release() -> &'static Path {
         Some(built) => root().join(built).canonicalize().expect("GOCORE_ETCD_DIST is a directory"),
         None => {
             let out = paths::target().join("dist-dev");
-            // The tests look at every file in it.
+            // Removes old packages, because the tests check every file in the directory.
             drop(fs::remove_dir_all(&out));
             let machine = Platform::of_machine();
             let platforms = if skip::runs_all() { vec![machine, machine.with_musl()] } else { vec![machine] };

@@ -33,7 +33,7 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
         return;
     }
     let tools = Python::with_tools().expect("the tools");
-    // On a machine with glibc, it cannot read wheels for musl.
+    // On a machine with glibc, auditwheel cannot read wheels for musl.
     for wheel in files(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
         let wheel = wheel.to_str().expect("text");
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");

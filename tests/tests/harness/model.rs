@@ -49,7 +49,8 @@ async fn with_users(etcd: Etcd) {
     compare(&responses, expected, "GOCORE_ETCD_ANSWERS_TO_USERS", version);
 }
 
-/// Also writes the responses to the file that the variable names, for whoever changes the requests.
+/// Compares the responses with the expected ones. If the environment variable `file` is set, also writes them to the
+/// file that it names, to update the expected responses.
 fn compare(responses: &str, expected: &str, file: &str, version: Version) {
     if let Some(file) = std::env::var_os(file) {
         std::fs::write(file, responses).expect("the file is written");

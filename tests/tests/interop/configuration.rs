@@ -154,7 +154,8 @@ async fn followed(pair: Pair) {
     }
 }
 
-/// What one program has saved is recorded by a wrong save, and another program follows the rollback as one change.
+/// One program saves a document. A wrong save replaces it and records it in the history. Another program must see the
+/// rollback as one change.
 async fn rolled_back(pair: Pair) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");

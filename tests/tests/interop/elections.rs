@@ -104,7 +104,8 @@ async fn key_deleted(pair: Pair) {
     campaign(&mut second, "again", LONG_TTL);
     let next = observed(&mut first).await;
     if is_go(pair.first) {
-        // It does not notice that its key was deleted, and never reports to an observer that there is no leader.
+        // The Go package does not notice that its key was deleted, and never reports to an observer that there is no
+        // leader.
         assert_eq!((leads, next), (json!(true), json!("again")), "a defect of the Go package has gone");
         return;
     }

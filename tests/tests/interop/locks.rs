@@ -43,7 +43,8 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
     waiter
 }
 
-/// Waits until the program has the lock, which another has released before, and unlocks it. Returns when that began.
+/// Waits until the program has the lock, which another one released at `released`, and unlocks it. Returns the time
+/// just before the unlock.
 async fn acquired_and_released(agent: &mut Agent, released: Duration) -> Duration {
     let acquired = fixtures::at(&agent.expect("acquired", SOON).await);
     assert!(acquired > released, "acquired before the one before had released it");
@@ -82,8 +83,8 @@ async fn in_turn(pair: Pair) {
     assert_eq!(sum.kvs()[0].value(), (4 * turns).to_string().as_bytes(), "updates were lost");
 }
 
-/// An attempt fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes into the
-/// queue for that.
+/// A `try_lock` fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes a key
+/// to the queue for such a try.
 async fn tries(pair: Pair) {
     let mut holder = pair.start(pair.first).await;
     let mut waiter = holder_and_waiter(&pair, &mut holder, LONG_TTL).await;
@@ -125,7 +126,7 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
     }
 }
 
-/// The Go package takes a lock `k/inner` for one of `k`.
+/// The Go package mistakes the holder of the lock `k/inner` for a contender for `k`.
 async fn longer_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     let ttl_ms = LONG_TTL.as_millis() as u64;

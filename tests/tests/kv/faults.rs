@@ -63,7 +63,7 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
     let mut server = Server::plain().await;
     let client = client_of(&server).await;
     server.kill();
-    // The first put may still meet the old connection. The second one cannot connect, so nothing of it is sent.
+    // The first put may still use the old connection. The second one cannot connect, so nothing of it is sent.
     let error = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     let never = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
@@ -116,7 +116,7 @@ async fn a_write_whose_response_was_lost_is_never_sent_again() {
     assert!(written.kvs.iter().all(|kv| kv.version == 1), "written once: {written:?}");
 }
 
-/// A second copy of these has no effect.
+/// These requests are idempotent, so it is safe to send them again.
 #[tokio::test]
 async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_again() {
     let server = Server::plain().await;

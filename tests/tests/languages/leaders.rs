@@ -1,6 +1,6 @@
-//! There are never two leaders, a former leader cannot write, and observers see the actual leaders: programs in all
-//! languages are candidates, while members, networks and the leading process fail. The simulation has the many moments
-//! and combinations of such faults.
+//! There are never two leaders, a former leader cannot write, and observers see the actual leaders. Programs in all
+//! languages are candidates, while members, networks and the leading process fail. The simulation tests many more
+//! timings and combinations of such faults.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -18,8 +18,8 @@ use tokio::time::{sleep, timeout};
 use crate::fixtures::{agent, programs};
 
 const TTL: Duration = Duration::from_secs(2);
-/// The timeout until somebody leads: a TTL, an election among the members, which restarts the TTL of every lease, and a
-/// busy machine.
+/// How long it may take until a candidate leads. It allows for a TTL, an election among etcd's members, which restarts
+/// the TTL of every lease, and a busy machine.
 const LATEST: Duration = Duration::from_secs(40);
 /// The timeout until an observer knows everything after its network works again. The maximum pause between two attempts
 /// is 2 s, and the rest is for busy machines.
@@ -68,7 +68,7 @@ impl Candidate {
     }
 }
 
-/// When each leader believed that it led, by token: identity, begin and end.
+/// When each leader believed that it led, by fencing token: its identity, the start and the end.
 #[derive(Debug, Default)]
 struct Beliefs(BTreeMap<i64, (String, u64, u64)>);
 
@@ -88,10 +88,10 @@ impl Beliefs {
         }
     }
 
-    /// Checks that no two leaders believed it at the same time.
+    /// Checks that no two candidates believed at the same time that they led.
     fn verify(&self) {
         let mut last_until = 0;
-        // Later leaders have higher tokens.
+        // Later leaders have higher fencing tokens.
         for (token, (identity, from, until)) in &self.0 {
             assert!(*from > last_until, "{identity} ({token}) led before an earlier leader had ended: {self:?}");
             last_until = last_until.max(*until);

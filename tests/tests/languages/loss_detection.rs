@@ -1,6 +1,6 @@
 //! In every language, the holder notices the loss of a lock before the server gives the lock to somebody else. The
-//! holder runs in its own process, and a plain client with a direct connection sees the deletion of its key. Both
-//! report the time of the same clock. The simulation has the many moments and kinds of such faults.
+//! holder runs in its own process, and a plain client with a direct connection sees the deletion of its key. Both take
+//! their times from the same clock. The simulation tests many more timings and kinds of such faults.
 
 use std::time::Duration;
 

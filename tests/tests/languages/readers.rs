@@ -12,7 +12,7 @@ use crate::fixtures::{SOON, agent, ask, ask_lock, programs};
 
 const TTL: Duration = Duration::from_secs(60);
 
-/// Returns the time before the release.
+/// Tells the agent to unlock. Returns the time just before the release.
 async fn unlock(agent: &mut Agent) -> Duration {
     let before = clock::boottime();
     ask(agent, json!({"do": "unlock"}));

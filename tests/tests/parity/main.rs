@@ -10,7 +10,7 @@ use gocore_etcd_core::ErrorKind;
 use self::surface::{Form, place, read};
 use self::table::{Cell, Row, SURFACES, matches_pattern, missing};
 
-/// The names of each surface. Those of Python include the blocking and the asyncio package.
+/// The public names of each language's API. Those of Python include the blocking and the asyncio package.
 fn surfaces() -> [BTreeSet<String>; 4] {
     let python = surface::python(Form::Blocking).union(&surface::python(Form::Asyncio)).cloned().collect();
     let all = [surface::rust(), surface::c(), surface::cplusplus(), python];

@@ -11,10 +11,10 @@ use crate::fixtures::{LONG, SOON, billing, client_of, register_elsewhere, stored
 
 const INTERVAL: Duration = Duration::from_millis(1);
 
-/// Where the test answers one check.
+/// The channel through which the test gives the result of one health check.
 type Answer = oneshot::Sender<std::result::Result<(), &'static str>>;
 
-/// A check whose results the test gives. It panics if a response is dropped.
+/// A health check whose results the test supplies. It panics if the test drops an `Answer`.
 fn scripted() -> (HealthCheck, mpsc::UnboundedReceiver<Answer>) {
     let (ask, asked) = mpsc::unbounded_channel();
     let check = HealthCheck::new(move || {

@@ -68,7 +68,7 @@ async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     let late = etcd_client::PutOptions::new().with_lease(lease);
     etcd.kv_client().put(KEY, "late", Some(late)).await.expect("put");
     until_gone(&etcd).await;
-    // The end of its lease.
+    // The instance's lease is revoked.
     etcd.lease_client().revoke(lease).await.expect("revoke");
     tokio::time::sleep(Duration::from_millis(200)).await;
     assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));

@@ -21,7 +21,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
             "revoked" => drop(etcd.lease_client().revoke(lease).await.expect("revoke")),
             "deleted" => drop(etcd.kv_client().delete(KEY, None).await.expect("delete")),
             _ => {
-                // So the watch of the key cannot read the deletion.
+                // Cuts the connection, so that the watch of the key misses the deletion.
                 proxy.cut();
                 etcd.kv_client().delete(KEY, None).await.expect("delete");
                 let put = etcd.kv_client().put("/other", "", None).await.expect("put");

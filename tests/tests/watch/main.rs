@@ -1,5 +1,5 @@
 //! Watches, which all other capabilities use, tested through `Kv::watch`: no event is lost or reported twice. The
-//! simulation (`tests/simulation/src/scenarios/watch.rs` and `member.rs`) has the many moments of the faults.
+//! simulation (`tests/simulation/src/scenarios/watch.rs` and `member.rs`) tests many more timings of the faults.
 
 mod filters;
 mod options;

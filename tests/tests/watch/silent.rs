@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::{SOON, next};
 
-/// As behind a proxy that answers pings itself, they detect nothing.
+/// A ping interval so long that pings detect nothing, as behind a proxy that answers them itself.
 const NO_PINGS: Duration = Duration::from_secs(3600);
 
 #[tokio::test]

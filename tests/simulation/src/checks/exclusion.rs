@@ -78,7 +78,7 @@ struct Owner {
     key: String,
     token: i64,
     owned: Weak<dyn Owned>,
-    /// Whether etcd has deleted its key, and may have another owner.
+    /// Whether etcd has deleted this owner's key, so that another client may own the lock.
     is_key_deleted: bool,
 }
 
@@ -93,7 +93,7 @@ impl Owner {
 pub struct Exclusion(Arc<Mutex<Vec<Owner>>>);
 
 impl Exclusion {
-    /// Watches the owners in this world.
+    /// Starts to check each deletion in this world's store against the recorded owners.
     pub fn new(world: &World) -> Self {
         let exclusion = Self::default();
         let owners = Arc::clone(&exclusion.0);
@@ -116,8 +116,8 @@ impl Exclusion {
         locked(&self.0).retain(|owner| owner.token != owned.token());
     }
 
-    /// Call this before the owner does something that only an owner may do. It does so if it believes that it is the
-    /// owner.
+    /// Call this before the owner does something that only an owner may do. Reports a violation if it still believes
+    /// that it is the owner after etcd has deleted its key.
     pub fn acts(&self, owned: &impl Owned) {
         for owner in locked(&self.0).iter().filter(|owner| owner.is_key_deleted && owner.token == owned.token()) {
             if owned.is_owned() {
@@ -129,12 +129,13 @@ impl Exclusion {
         }
     }
 
-    /// Records a new owner. All earlier ones must know that they have lost it.
+    /// Records a new exclusive owner. All earlier owners must know that they have lost the lock.
     pub fn owns(&self, name: &str, owned: &Arc<impl Owned + 'static>) {
         self.shares(name, owned, Sharing::Exclusive);
     }
 
-    /// Records a new holder. All earlier ones with whom it may not share the lock must know that they have lost it.
+    /// Records a new holder. All earlier holders that may not share the lock with it must know that they have lost the
+    /// lock.
     pub fn shares(&self, name: &str, owned: &Arc<impl Owned + 'static>, sharing: Sharing) {
         let (key, token) = (owned.key().to_owned(), owned.token());
         if !owned.is_owned() {

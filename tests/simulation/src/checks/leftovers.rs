@@ -1,4 +1,4 @@
-//! Nothing is left in etcd after all clients have closed, and they are silent.
+//! After all clients have closed, nothing is left in etcd, and they send no more messages.
 
 use std::time::Duration;
 
@@ -8,13 +8,13 @@ use crate::log;
 use crate::store::Store;
 use crate::world::{World, violated};
 
-/// How long to listen for clients that have closed.
+/// How long to wait for leases to expire, and then again for messages of clients that have closed.
 const SILENCE: Duration = Duration::from_secs(40);
 
 /// Checks that etcd has no key and no lease of a client, and that no client sends anything any more.
 pub async fn assert_none_after_ttl(world: &World) {
-    // What was closed while etcd was unavailable expires with its TTL, which is at most 15 s, or more if the leader has
-    // changed.
+    // A lease that could not be revoked because etcd was unavailable expires after its TTL of at most 15 s, or later if
+    // the leader has changed.
     tokio::time::sleep(SILENCE).await;
     let messages = log::messages();
     tokio::time::sleep(SILENCE).await;

@@ -1,4 +1,4 @@
-//! A period of a job starts once. With retries, it does not start again after it has succeeded.
+//! A job starts once per period. With retries, it does not start again in a period in which it has succeeded.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -20,7 +20,7 @@ struct LastRun {
 pub struct Periods(Arc<Mutex<HashMap<String, LastRun>>>);
 
 impl Periods {
-    /// Records the start of a run.
+    /// Records the start of a run of a job.
     pub fn starts(&self, name: &str, run: &Run, is_retried: bool) {
         let started = LastRun { due: run.due(), token: run.token(), has_succeeded: false };
         let Some(last) = locked(&self.0).insert(run.key().to_owned(), started) else { return };

@@ -9,11 +9,11 @@ use super::history::History;
 use crate::faults::was_suspended;
 use crate::world::violated;
 
-/// How long a watch may be `current` after etcd has fallen silent: `docs/monitoring.md`.
+/// How long a watch may stay `current` after etcd has stopped responding, according to `docs/monitoring.md`.
 pub const SILENCE: Duration = Duration::from_secs(6);
 
-/// What a client cannot notice: its member is cut off from the leader and has not ended the stream yet (6 s), applies
-/// changes late (0.5 s), or its messages take long (3 s).
+/// The longest delay of a change that a client cannot notice. It is the sum of three: the member is cut off from the
+/// leader and has not ended the stream yet (6 s), it applies changes late (0.5 s), and its messages are delayed (3 s).
 pub const UNNOTICED: Duration = Duration::from_millis(9500);
 
 /// How long a change is in transit without faults.
@@ -26,12 +26,12 @@ pub struct Staleness {
     history: History,
     /// For how long changes may be late without the client being able to know.
     unnoticed: Duration,
-    /// Since when the watch is `current` although this revision is the last one that its consumer has.
+    /// The consumer's last revision, and since when the watch has been `current` although a later change is missing.
     wrong: Option<(i64, Instant)>,
 }
 
 impl Staleness {
-    /// For a watch of the keys below `prefix`.
+    /// Creates the check for a watch of the keys below `prefix`.
     pub fn new(name: &str, prefix: &str, history: &History, unnoticed: Duration) -> Self {
         Self { name: name.to_owned(), prefix: prefix.to_owned(), history: history.clone(), unnoticed, wrong: None }
     }

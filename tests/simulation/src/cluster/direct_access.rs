@@ -25,7 +25,7 @@ impl Cluster {
             return;
         };
         let put = PbPutRequest { key: key.into(), value: value.into(), lease, ..Default::default() };
-        // Refused only under a lease that does not exist.
+        // The put fails only if its lease does not exist.
         self.commit(|store, _| drop(store.put(&put)));
     }
 
@@ -41,7 +41,7 @@ impl Cluster {
             if deletes {
                 store.delete(&PbDeleteRequest { key, ..Default::default() });
             } else {
-                // Refused only under a lease that does not exist.
+                // The put cannot fail, because it has a key and no lease.
                 drop(store.put(&PbPutRequest { key, value, ..Default::default() }));
             }
         };

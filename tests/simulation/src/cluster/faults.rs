@@ -1,4 +1,4 @@
-//! What can happen to a cluster and its network.
+//! The faults that can be injected into a cluster and its network.
 
 use std::time::Duration;
 
@@ -96,7 +96,8 @@ impl Cluster {
         self.0.members[member].paths.to(client).reset();
     }
 
-    /// Lets nothing arrive in one direction for a while, and then all of it, or nothing if the connections break then.
+    /// Holds back all traffic in one direction for `duration`, and then delivers it. With `breaks`, the connections are
+    /// reset at the end instead, and the traffic is lost.
     pub(crate) fn silence(&self, client: &str, member: usize, direction: Direction, duration: Duration, breaks: bool) {
         let receiver = if direction == Direction::ToMember { "the member" } else { "the client" };
         let end = if breaks { "; then the connections break" } else { "" };
@@ -136,9 +137,9 @@ impl Cluster {
     pub(crate) async fn compact(&self) {
         let applied = (0..self.members()).map(|member| *self.applied(member).borrow());
         let revision = applied.min().unwrap_or(0);
-        // Meanwhile, watches get the changes up to there.
+        // Gives watches time to receive the changes up to this revision.
         sleep(Duration::from_millis(2)).await;
-        // Refused if nothing has changed since the last time.
+        // The compaction is refused if nothing has changed since the last one.
         if self.commit(|store, _| store.compact(revision)).1.is_ok() {
             trace!("etcd is compacted at revision {revision}");
         }
@@ -177,6 +178,7 @@ impl Cluster {
         }
     }
 
+    /// Starts a new raft term with this leader, or without one.
     fn lead(&self, leader: Option<usize>) {
         match leader {
             Some(member) => trace!("member {member} is the leader"),

@@ -1,4 +1,4 @@
-//! Authentication: tokens that each member learns on its own.
+//! Authentication: auth tokens, which each member learns of independently.
 
 use etcd_client::proto::PbAuthenticateRequest;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
@@ -33,7 +33,7 @@ impl Cluster {
             users.issued
         };
         let (revision, number) = self.propose(member, issue).await?;
-        // It answers when it has applied this itself.
+        // The member responds only after it has stored the new token itself.
         self.learned(member, number, ttl);
         Ok((revision, users::token(number)))
     }
@@ -54,7 +54,7 @@ impl Cluster {
         learned.send_modify(|newest| *newest = token.max(*newest));
     }
 
-    /// Who sends a request with this token to `member`.
+    /// Identifies the sender of a request to `member` by its auth token.
     pub(crate) fn identify(&self, member: usize, token: Option<&str>) -> Result<Caller, RpcError> {
         let tokens = &mut locked(&self.0.members[member].state).tokens;
         locked(&self.0.users).identify(token, tokens, Instant::now())

@@ -15,12 +15,13 @@ use crate::world::{World, violated};
 use crate::{random, trace};
 
 const CLIENTS: [&str; 2] = ["balanced", "named"];
-/// The stray cluster has more revisions than ours ever gets.
+/// The revision of the stray cluster. Ours never reaches it, so a revision shows which cluster has responded.
 const STRAY_REVISIONS: i64 = 1000;
 /// How soon a watch reports a change. Each connection to a frozen member costs it several seconds.
 const MAX_WATCH_DELAY: Duration = Duration::from_secs(90);
 
-/// One member is bad at a time. Locks and instances with the default TTL stay, and the stray cluster is never used.
+/// One member fails or is replaced at a time. Locks and instances with the default TTL must survive, and the stray
+/// cluster must never be used.
 pub(super) async fn run(world: World) {
     let ours =
         |members: &[usize]| members.iter().map(|member| (world.cluster.clone(), *member)).collect::<Vec<Backend>>();
@@ -30,7 +31,8 @@ pub(super) async fn run(world: World) {
     while stray.change("news/", 0, false) < STRAY_REVISIONS {}
     let with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
 
-    // Nothing protects a client that starts behind one address with a stray member. Named members outvote it.
+    // A client with a single address cannot detect a stray member when it starts, so the balancer has none yet. A
+    // client with one address per member follows the majority.
     world.balancers.set("lb", if random::happens(0.5) { with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
     world.balancers.set("m0", if random::happens(0.5) { with(&stray, &[]) } else { ours(&[0]) });
     let configs = [world.with_user(ClientConfig::new(["lb.balanced:2379"])), world.config("named")];
@@ -81,7 +83,7 @@ pub(super) async fn run(world: World) {
     for (.., client) in held {
         client.close().await.unwrap_or_else(|error| trace!("{error}"));
     }
-    // Members that were frozen may still have a write.
+    // Members that were frozen may still execute a write that they have received.
     sleep(Duration::from_secs(10)).await;
     world.cluster.delete_all();
     leftovers::assert_none_after_ttl(&world).await;
@@ -91,7 +93,7 @@ fn reset(cluster: &Cluster, member: usize) {
     CLIENTS.iter().for_each(|client| cluster.reset(client, member));
 }
 
-/// Reads and writes now and then. Calls may fail, but no response is the stray cluster's.
+/// Reads and writes at random intervals. Calls may fail, but no response may come from the stray cluster.
 async fn call(client: Client, name: &'static str) {
     loop {
         let read = client.kv().list(Range::key("k")).await.map(|listing| listing.revision);

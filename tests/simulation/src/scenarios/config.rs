@@ -15,7 +15,7 @@ use crate::{faults, random, trace};
 const NAME: &str = "app";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Clients that load, watch and save a document in which all values are equal, and count its versions.
+/// Clients load, watch and save a document. All its values are the same number, which each save increments.
 pub(super) async fn run(world: World) {
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     // Some documents need several pages, or more conditions than a transaction may have.
@@ -34,12 +34,12 @@ pub(super) async fn run(world: World) {
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// A document of `values` times the same number.
+/// A document with `values` entries, each of which is `number`.
 fn document(values: usize, number: i64) -> Document {
     Document::new((0..values).map(|at| (format!("v{at:04}"), Value::Int(number))).collect::<Map>())
 }
 
-/// The number of a document, whose values must all be the same.
+/// Returns the number in a document, and checks that the document is complete and that all its values are equal.
 fn number_of(name: &str, document: &Document, values: usize) -> i64 {
     let found: Vec<_> = document.nested().values().collect();
     let Some(Value::Int(number)) = found.first() else { return 0 };
@@ -49,7 +49,7 @@ fn number_of(name: &str, document: &Document, values: usize) -> i64 {
     *number
 }
 
-/// Counts up: no count may be lost or used twice.
+/// Increments the document's number with conditional saves. No save may overwrite a newer document.
 async fn save(world: World, name: String, values: usize, end: Instant) {
     let client = world.client(&name).await;
     let source = client.config_source(NAME).expect("the client is open");

@@ -18,7 +18,8 @@ use crate::{faults, random, trace};
 const NAME: &str = "billing";
 const PREFIX: &str = "/go-core/services/billing/";
 const TTL: Duration = Duration::from_secs(10);
-/// The longest fault, the longest pause between two attempts, and time to read and write everything.
+/// How long clients may need to catch up after the faults: the longest fault, the longest backoff, and time to read and
+/// write everything.
 const SETTLED: Duration = Duration::from_secs(60);
 
 /// The address of each instance, by its id.
@@ -100,7 +101,8 @@ async fn serve(world: World, client: Client, end: Instant) -> BTreeMap<String, R
     registrations
 }
 
-/// Another process registers an id of the server, which updates its instance before it notices that.
+/// Another process registers the same instance id as the client `server`, which updates its instance before it notices
+/// that. The newer registration must win.
 async fn take_over(world: &World, server: &Client, history: &History) {
     let instance = |address| Descriptor::new(NAME, "shared", address);
     let successor = world.client("successor").await;

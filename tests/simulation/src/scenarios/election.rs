@@ -66,7 +66,7 @@ async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duratio
     within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 
-/// Sees the leaders in the order in which they led, and in the end that there is no leader.
+/// Checks that an observer sees the leaders in the order in which they led, and no leader at the end.
 async fn observe(world: World, name: String, end: Instant) {
     let client = world.client(&name).await;
     let mut observation = client.observe(KEY).expect("the client is open");
@@ -80,7 +80,7 @@ async fn observe(world: World, name: String, end: Instant) {
         match leader {
             Ok(leader) => {
                 leads = leader.is_some();
-                // The token and the number of the proclamation.
+                // Leaders are ordered by fencing token, then by the number of the proclamation.
                 let seen = leader.map_or(newest, |leader| {
                     let number = leader.identity.rsplit_once(' ').and_then(|(_, number)| number.parse::<u32>().ok());
                     (leader.token, number)

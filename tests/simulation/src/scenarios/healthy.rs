@@ -13,7 +13,7 @@ use crate::world::{World, violated};
 use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
-/// Without faults, everything takes a few requests.
+/// The time limit for an operation. Without faults, each takes only a few requests.
 const SOON: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.
@@ -22,7 +22,8 @@ pub(super) async fn run(world: World) {
     let mut clients = Vec::new();
     for name in ["alice", "bob", "carol"] {
         let client = world.client(name).await;
-        // As copies of a virtual machine, all draw the same random numbers, for example for the ids of their leases.
+        // Like clones of a virtual machine, all clients draw the same random numbers, for example for the ids of their
+        // leases.
         machine::repeat_random();
         let own = lock(&client, name).await;
         clients.push((client, own));

@@ -1,4 +1,4 @@
-//! Savers that record the history of a configuration, beside one that does not.
+//! Clients that save a configuration and record its history, and one client that saves without recording.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -25,7 +25,8 @@ const PLAIN: &str = "plain";
 /// The changes of all keys by revision; None for a deletion.
 type Changes = BTreeMap<i64, Vec<(String, Option<String>)>>;
 
-/// Every recording save that changed something has exactly one entry of its own, in order, until it is pruned.
+/// Each save by a recording client that changed something has exactly one history entry, in order, until the entry is
+/// pruned.
 pub(super) async fn run(world: World) {
     let changes = Arc::new(Mutex::new(Changes::new()));
     let observed = Arc::clone(&changes);
@@ -37,7 +38,7 @@ pub(super) async fn run(world: World) {
     }));
     let mut clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     clients.push(PLAIN.to_owned());
-    // Large copies are put before their save.
+    // Some documents are so large that their copy for the history is written in a separate request before the save.
     let (values, padding) =
         if random::happens(0.05) { (2, 140_000) } else { (random::millis(1..120).as_millis() as usize, 0) };
     let faulty = random::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
@@ -82,7 +83,8 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
     confirmed
 }
 
-/// Returns the revision, if the save must have changed something.
+/// Rolls back, saves or saves conditionally, at random. Returns the revision of a save, but not that of a rollback,
+/// which may have changed nothing.
 async fn record(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
     // A pause between two attempts may end after the timeout.
     let limit = TIMEOUT + Duration::from_secs(1);

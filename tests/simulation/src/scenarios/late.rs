@@ -35,7 +35,8 @@ pub(super) async fn run(world: World) {
     if let Some(leadership) = leadership {
         proclaim(leadership, end).await;
     }
-    // Released early, while the member holds back the request, and then owned when the member resumes.
+    // The first lock is released early, while the member still holds back the request. Later ones are held for longer,
+    // so that alice owns the lock when the member resumes.
     let mut hold = random::millis(1..500);
     while Instant::now() < end {
         match timeout(random::millis(100..6000), alice.lock("x", TTL)).await {
@@ -49,7 +50,7 @@ pub(super) async fn run(world: World) {
         }
         sleep(random::millis(1..500)).await;
     }
-    // Longer than it takes to withdraw, and shorter than an idle session lives.
+    // This is long enough to withdraw abandoned attempts, and shorter than the lifetime of an idle session.
     sleep(TTL / 2).await;
     let locked = timeout(Duration::from_secs(1), bob.lock("x", TTL)).await;
     if other.is_held() && !locked.as_ref().is_ok_and(Result::is_ok) {

@@ -58,7 +58,7 @@ where
     while let Some(ended) = running.join_next().await {
         ended.expect("a panic ends the run");
     }
-    // What is left behind may block others for one TTL, and for another if the leader changed.
+    // Keys that were left behind may block a lock for one TTL, and for a second one if etcd's leader has changed.
     sleep(Duration::from_secs(13)).await;
     let last = world.client("last").await;
     for key in ["a", "b"] {
@@ -113,7 +113,8 @@ async fn work(worker: Worker) {
     }
 }
 
-/// Tries once, waits for a while, or waits until the end.
+/// Acquires the lock in one of three ways, at random: a single try, a wait with a timeout, or a wait until the scenario
+/// ends.
 pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) -> Option<Lock> {
     let Worker { client, name, ttl, end, .. } = worker;
     let lock = match random::number(0..4) {

@@ -21,7 +21,7 @@ pub(super) async fn run(world: World) {
     exclusion.owns("alice", &owned);
     let waits = tokio::spawn(async move {
         loop {
-            // It loses its place if it was suspended too.
+            // The call fails if bob was suspended too and has lost his place in the queue.
             if let Ok(next) = bob.lock("x", ttl).await {
                 return (next, bob);
             }
@@ -49,7 +49,7 @@ pub(super) async fn run(world: World) {
             trace!("the process of alice is frozen for {outage:.1?}, while she gets other locks");
             world.process("alice").freeze(outage).await;
         }
-        // Nothing else has run since.
+        // No other task has run since the outage, so `is_held` must detect the loss from the clock alone.
         if owned.is_held() {
             violated("alice did not run for longer than the TTL, and still believes that she owns x".to_owned());
         }
@@ -65,7 +65,7 @@ pub(super) async fn run(world: World) {
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// Gets and releases a lock again and again, so that one is in flight at any moment.
+/// Acquires and releases a lock in a loop, so that a request is in flight at any moment.
 async fn acquire(client: Client, exclusion: Exclusion, ttl: Duration) {
     loop {
         if let Ok(lock) = client.lock("y", ttl).await {

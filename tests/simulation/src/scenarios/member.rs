@@ -16,9 +16,9 @@ use crate::{random, trace};
 const DETECTION_TIME: Duration = Duration::from_secs(2);
 /// How long the others may need to elect a leader.
 const ELECTION_TIME: Duration = Duration::from_secs(3);
-/// The longest pause between two calls. A client learns of a failure from its own requests, and the second call reaches
-/// every member. A new token may still be requested there during the next second, which is repeated elsewhere after
-/// `DETECTION_TIME`. All of this must fit into `DETECTION_TIME + ELECTION_TIME`.
+/// The longest pause between two calls. A client learns of a failure from its own requests, and after two calls it has
+/// tried every member. During the next second it may still ask the failed member for a new auth token, and asks another
+/// member after `DETECTION_TIME`. All of this must fit into `DETECTION_TIME + ELECTION_TIME`.
 const MAX_PAUSE_MS: u64 = 1000;
 /// How long a call may take that begins after `DETECTION_TIME + ELECTION_TIME`.
 const MAX_LATENCY: Duration = Duration::from_millis(100);
@@ -65,7 +65,7 @@ pub(super) async fn run(world: World) {
     running.shutdown().await;
     drop(lock);
     let _ = tokio::join!(calls.close(), renews.close(), watches.close());
-    // Members that were frozen may still have a write.
+    // Members that were frozen may still execute a write that they have received.
     sleep(Duration::from_secs(10)).await;
     world.cluster.delete_all();
     leftovers::assert_none_after_ttl(&world).await;

@@ -23,7 +23,7 @@ pub(super) async fn run(world: World) {
     let changing = async {
         loop {
             sleep(Duration::from_millis(1)).await;
-            // In the order of keys, the first page ends with one below 999.
+            // Keys are sorted as strings, so key 0 is on the first page and key 999 on a later one.
             for number in [0, 999, random::number(0..keys)] {
                 world.cluster.change(PREFIX, number, random::happens(0.2));
             }

@@ -14,10 +14,10 @@ const NAME: &str = "billing";
 /// How many requests an instance may need to register again: to grant a lease, to write its key, and to watch it,
 /// perhaps after a snapshot.
 const REQUESTS_TO_REGISTER: u64 = 4;
-/// How many a lock may need: to write its key, again if the token had expired, and to watch it.
+/// How many requests a lock may need: to write its key, again if the auth token had expired, and to watch it.
 const REQUESTS_TO_LOCK: u64 = 3;
-/// How many an instance may need to deregister: to revoke its lease, again if the token had expired, and to cancel its
-/// watch.
+/// How many requests an instance may need to deregister: to revoke its lease, again if the auth token had expired, and
+/// to cancel its watch.
 const REQUESTS_TO_DEREGISTER: u64 = 3;
 /// Requests that do not depend on the number of instances.
 const OTHER_REQUESTS: u64 = 100;
@@ -52,7 +52,7 @@ pub(super) async fn run(world: World) {
     sleep(outage).await;
     world.cluster.slow(random::millis(1..20), Duration::from_secs(30));
     let (before, since) = (log::requests(), Instant::now());
-    // A new leader, the longest pause of the client, and the writes themselves.
+    // The limit allows for the election of a new leader, the client's longest backoff, and the writes themselves.
     let limit = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
     let all_back = async {
         while world.cluster.count("/go-core/services/") < instances || view.instances().len() < instances {

@@ -16,7 +16,8 @@ const PREFIX: &str = "watched/";
 const NO_PINGS: Duration = Duration::from_secs(24 * 3600);
 /// How soon a client that sends nothing is no longer `connected`: `docs/monitoring.md`.
 const DISCONNECTED: Duration = Duration::from_secs(15);
-/// The longest pause and timeout of a probe, and the same for a watch stream.
+/// How long a client may need to recover: the longest backoff and the timeout of a probe, and the same for a watch
+/// stream.
 const RECOVERED: Duration = Duration::from_secs(20);
 
 /// One client has only a watch, and another one has nothing.
@@ -70,7 +71,7 @@ pub(super) async fn run(world: World) {
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// Lets nothing arrive from some members. Returns whether that concerns all.
+/// Holds back the traffic of one member or of all, in one direction. Returns whether all members are affected.
 fn silence(world: &World, duration: Duration) -> bool {
     let members = world.cluster.members();
     let silent: Vec<_> = if random::happens(0.5) { (0..members).collect() } else { vec![random::number(0..members)] };

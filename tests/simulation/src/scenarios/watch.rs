@@ -19,7 +19,7 @@ pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
     let faulty = random::millis(5_000..60_000);
-    // The longest fault, the longest pause between two attempts, and time to read everything.
+    // The 60 s allow for the longest fault, the longest backoff, and time to read everything.
     let end = Instant::now() + faulty + Duration::from_secs(60);
     let mut running = JoinSet::new();
     for name in &clients {

@@ -23,7 +23,7 @@ struct Watch {
     /// The revision of the last change that was sent or skipped.
     seen: i64,
     quiet_since: Instant,
-    /// When the creation is answered.
+    /// When to send the `created` response. None after it has been sent.
     created: Option<Instant>,
 }
 

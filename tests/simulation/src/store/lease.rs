@@ -96,7 +96,8 @@ impl Store {
         })
     }
 
-    /// What a new leader does: it does not know when the leases were renewed, so all get their whole TTL and more.
+    /// Extends all leases to their full TTL plus one second, as a new leader does, which does not know when they were
+    /// renewed.
     pub(crate) fn extend_leases(&mut self, tick: Tick) {
         for lease in self.leases.0.values_mut() {
             lease.expiry = tick.after(lease.ttl + 1);

@@ -76,7 +76,8 @@ impl Store {
         Ok(PbTxnResponse { header: None, succeeded, responses })
     }
 
-    /// Whether a condition holds for each key of its range. An absent key has the numbers 0 and no value.
+    /// Whether a condition holds for each key of its range. An absent key has 0 as its version, revisions and lease,
+    /// and fails every comparison of values.
     fn holds(&self, compare: &PbCompare, revision: i64) -> bool {
         let kvs: Vec<_> = self.within(&compare.key, &compare.range_end, revision).collect();
         match kvs.is_empty() {
@@ -88,6 +89,7 @@ impl Store {
     }
 }
 
+/// Whether one key satisfies the comparison.
 fn is(compare: &PbCompare, kv: &PbKeyValue) -> bool {
     let ordering = match &compare.target_union {
         Some(PbTargetUnion::Version(version)) => kv.version.cmp(version),
@@ -119,8 +121,9 @@ fn check_size(request: &PbTxnRequest, limit: usize) -> Result<(), RpcError> {
 /// The keys that a branch puts, and the ranges that it deletes.
 type Touched = (BTreeSet<Vec<u8>>, Vec<(Vec<u8>, Vec<u8>)>);
 
-/// Refuses a branch that changes a key twice. The two branches of a transaction inside it exclude each other. Like
-/// etcd, this compares what a transaction inside puts with the deletes beside it and in transactions before it.
+/// Refuses a branch that changes a key twice. The two branches of a nested transaction may change the same key, because
+/// only one of them runs. As in etcd, the puts of a nested transaction are compared with the deletes of the enclosing
+/// branch and of earlier nested transactions.
 fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, RpcError> {
     let is_deleted =
         |deletes: &[(Vec<u8>, Vec<u8>)], key: &[u8]| deletes.iter().any(|(start, end)| contains(start, end, key));

@@ -32,6 +32,7 @@ fn the_model_responds_like_etcd_with_authentication() {
     );
 }
 
+/// Runs `ask` in a simulated world, and returns the responses that it has collected.
 fn asked<F: Future<Output = String> + Send + 'static>(settings: Settings, ask: fn(World) -> F) -> String {
     let (sender, responses) = mpsc::channel();
     let report = run(&Options::default(), settings, move |world| async move {
@@ -41,7 +42,8 @@ fn asked<F: Future<Output = String> + Send + 'static>(settings: Settings, ask: f
     responses.recv().expect("answers")
 }
 
-/// Also writes the responses to the file that the variable names, for whoever changes the requests.
+/// Compares the responses with the expected ones. If the environment variable `file` is set, also writes them to the
+/// file that it names, to update the expected responses.
 fn compare(responses: &str, expected: &str, file: &str) {
     if let Some(file) = std::env::var_os(file) {
         std::fs::write(file, responses).expect("the file is written");

@@ -19,7 +19,7 @@
 //! | `{"do":"resign"}` | `resigned` |
 //! | `{"do":"leader","key":…}` | `leader` (`identity`, `token`, `revision`; null when there is none) |
 //! | `{"do":"observe","key":…}` | `observed` for the current leader and for each change, with the fields of `leader` |
-//! | `{"do":"run_candidacy","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
+//! | `{"do":"stand","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
 //! | `{"do":"register","name":…,"id":…,"address":…,"ttl_ms":…,"metadata":{…}}` | `registered` (`key`, `lease`, `at_ns`), then `registration` (`state`, in lower case) for each change of its state |
 //! | `{"do":"update","address":…}` | `updated` |
 //! | `{"do":"deregister"}` | `deregistered` |
@@ -261,9 +261,9 @@ async fn run_candidacy(mut candidacy: Candidacy, client: Client, journal: String
     }
 }
 
-/// Reports from when until when this process believed that it led. Each check counts with a time read before it, so
-/// that a pause in between never makes the belief look longer. Continues to write after the loss, so that etcd must
-/// decide.
+/// Reports from when until when this process believed that it led. The time is read before each check, so that a pause
+/// in between never makes the interval look longer. Continues to write after the loss, so that etcd must refuse the
+/// writes.
 async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
     let (token, identity, from) = (leadership.token(), leadership.identity(), now());
     if !leadership.is_leader() {

@@ -64,7 +64,7 @@ impl Sandbox {
         (etcd.version.to_string(), etcd.origin)
     }
 
-    /// How often a program ran with arguments that begin like this.
+    /// How many recorded command lines start with `what`.
     fn runs(&self, what: &str) -> usize {
         let runs = fs::read_to_string(self.at("runs")).unwrap_or_default();
         runs.lines().filter(|line| line.starts_with(what)).count()
@@ -154,7 +154,7 @@ fn a_built_or_downloaded_binary_is_cached() {
         (Sandbox::empty().go("3.7.3"), "go build", Origin::Go),
         (Sandbox::empty().python("3.5.1"), "python3 -m pip --quiet", Origin::Wheel),
     ] {
-        // Several threads at once, and later without the tool that made it.
+        // Four threads look for etcd at once. Afterwards it must still be found without the tool that made it.
         thread::scope(|scope| {
             for _ in 0..4 {
                 scope.spawn(|| assert_eq!(sandbox.found().1, origin));

@@ -1,4 +1,4 @@
-//! The names of each surface, read from its sources.
+//! The public names of each language's API, read from its sources.
 
 mod cplusplus;
 mod python;
