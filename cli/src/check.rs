@@ -39,7 +39,7 @@ struct Endpoint {
 struct Report {
     endpoints: Vec<Endpoint>,
     prefix: String,
-    /// What the user may not read or write.
+    /// A message for each permission that the user lacks.
     denied: Vec<String>,
     /// Why the check could not be completed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -79,7 +79,7 @@ async fn fill(report: &mut Report, settings: &Settings) -> Outcome<()> {
     Ok(())
 }
 
-/// Adds a problem to each endpoint whose cluster does not have the majority.
+/// Adds a problem to each endpoint whose cluster id is not reported by a majority of the endpoints.
 fn compare_clusters(endpoints: &mut [Endpoint]) {
     let ids: Vec<String> = endpoints.iter().filter_map(|endpoint| endpoint.cluster_id.clone()).collect();
     for Endpoint { cluster_id, problems, .. } in endpoints {
@@ -171,7 +171,7 @@ async fn examine_addresses(client: &Client, found: &mut Endpoint) {
 }
 
 /// How far the clock of this machine is ahead, from the date in an HTTP response. None if the member does not serve
-/// HTTP there.
+/// HTTP on that endpoint.
 async fn clock_offset(endpoint: &str) -> Option<f64> {
     let uri = format!("http://{}/version", endpoint.trim_start_matches("http://").trim_end_matches('/'));
     let response = get(uri.parse().ok()?).await.ok()?;

@@ -13,7 +13,7 @@ use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::{Supervisor, Verdict};
 
-/// After the timeout of a lock, how long etcd gets to show that it is available.
+/// After waiting for a lock has timed out, how long a read may take that checks whether etcd is available.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The flags for the TTL, the grace period and waiting for etcd.
@@ -137,7 +137,8 @@ impl LockArguments {
             let mut waits_for_etcd = self.times.wait_for_etcd;
             loop {
                 match client.lock_with(name, ttl, options).await {
-                    // The place in the queue is lost if etcd is unavailable for longer than the TTL. It may still be.
+                    // The place in the queue is lost if etcd is unavailable for longer than the TTL. It may still be
+                    // unavailable.
                     Err(error) if error.kind() == ErrorKind::Lost || waits_for_etcd && error.is_retryable() => {
                         waits_for_etcd = true;
                         print_message(&format!("trying again: {error}"));
@@ -220,6 +221,7 @@ impl LeadArguments {
     }
 }
 
+/// Explains why a lock or leadership was lost.
 fn why(client: &Client, reason: Option<LossReason>) -> &'static str {
     let is_refused = client.status().last_error.is_some_and(|error| error.kind == ErrorKind::Unauthenticated);
     match reason {

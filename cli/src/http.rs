@@ -87,7 +87,7 @@ async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Res
     }
 }
 
-/// Without the brackets of an IPv6 address.
+/// The host of a URL, without the brackets of an IPv6 address.
 fn host(uri: &Uri) -> &str {
     uri.host().unwrap_or_default().trim_matches(['[', ']'])
 }

@@ -45,7 +45,7 @@ fn serve(child: i32, awaited: &libc::sigset_t) -> ExitStatus {
                     return status;
                 }
             }
-            // The terminal has sent it to the whole process group.
+            // The terminal has sent it to the whole process group, so the child already has it.
             libc::SIGINT | libc::SIGQUIT if info.si_code == libc::SI_KERNEL => {}
             // SAFETY: plain system call; the child was not reaped.
             _ => drop(unsafe { libc::kill(child, signal) }),

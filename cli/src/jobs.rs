@@ -160,11 +160,11 @@ fn date(time: SystemTime) -> String {
 /// Prints the library's warnings about jobs as messages of this program.
 fn print_warnings() {
     let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new("gocore_etcd_core::lock::job=warn"));
-    // This fails if -v has installed the whole log, which includes them.
+    // This fails if -v has already installed a subscriber, whose log includes these warnings.
     drop(log.without_time().with_level(false).with_target(false).with_writer(|| Messages).try_init());
 }
 
-/// Each write is one line of the log.
+/// A log writer that prints each write as one message of this program.
 struct Messages;
 
 impl io::Write for Messages {

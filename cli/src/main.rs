@@ -104,7 +104,7 @@ fn main() -> ExitCode {
 fn run(arguments: Arguments) -> Outcome<ExitCode> {
     let Arguments { settings, json, command } = arguments;
     let output = Output { json };
-    // Forks happen while there is only one thread.
+    // All forks must happen before a second thread starts.
     #[cfg(target_os = "linux")]
     init::fork_if_first()?;
     match command {
@@ -163,7 +163,7 @@ fn done((): ()) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Runs a command that leaves nothing in etcd.
+/// Runs a command that holds no lock, leadership or registration, so its client need not be closed.
 fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitCode>) -> Outcome<ExitCode> {
     settings.log();
     block_on(async {

@@ -48,7 +48,7 @@ pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Outcome<()> {
     json_text(&text)
 }
 
-/// Prints a JSON string on one line.
+/// Prints text that is already JSON, on one line.
 pub(crate) fn json_text(text: &str) -> Outcome<()> {
     print(&(escape_json(text) + "\n"))
 }

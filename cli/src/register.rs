@@ -87,7 +87,7 @@ impl Arguments {
             registration
         };
         let program = Program { command: self.command, ..Program::default() };
-        // If it fails, closing the client reports that.
+        // If deregistering fails, closing the client reports the error.
         let deregister = async { drop(registration.deregister().await) };
         Ok(supervisor.run(program, deregister).await?.exit_code())
     }

@@ -1,5 +1,5 @@
 //! How etcd is reached: flags first, then etcdctl's variables, so that a shell that is set up for etcdctl needs no
-//! more.
+//! further settings.
 
 use std::env;
 use std::path::PathBuf;
@@ -109,7 +109,7 @@ impl Settings {
         Ok(endpoint.starts_with("https://") || !endpoint.contains("://") && self.tls()?.is_some())
     }
 
-    /// The endpoints, one by one.
+    /// The list of endpoints, from the flags or from `$ETCDCTL_ENDPOINTS`.
     pub(crate) fn endpoints(&self) -> Outcome<Vec<String>> {
         let flags = (!self.endpoints.is_empty()).then(|| endpoint_flags().join(","));
         let endpoints = given(flags, "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
@@ -224,6 +224,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     }
 }
 
+/// The duration from a flag, or else from the environment variable `name`.
 fn time(flag: Option<Duration>, name: &str) -> Outcome<Option<Duration>> {
     if flag.is_some() {
         return Ok(flag);
@@ -231,6 +232,7 @@ fn time(flag: Option<Duration>, name: &str) -> Outcome<Option<Duration>> {
     variable(name)?.map(|text| duration(&text).map_err(|why| usage(format!("{name}: {why}")))).transpose()
 }
 
+/// The value of a flag, or else that of the environment variable `name`.
 fn given(flag: Option<String>, name: &str) -> Outcome<Option<String>> {
     if flag.is_some() { Ok(flag) } else { variable(name) }
 }

@@ -20,14 +20,14 @@ extern "C" fn note_interrupt(_: i32) {
     IS_INTERRUPTED.store(true, Ordering::Relaxed);
 }
 
-/// Receives signals. Those that this program was started with as ignored, as `nohup` does with SIGHUP, stay ignored.
+/// Receives signals. Those that were ignored when this program started, such as SIGHUP under `nohup`, stay ignored.
 pub(crate) struct Signals(Vec<(i32, Signal)>);
 
 impl Signals {
     /// Must be called once, within the runtime.
     pub(crate) fn receive() -> Outcome<Self> {
         if !is_ignored(libc::SIGINT) {
-            // tokio's handler also calls the one before it. `next` is too late if the command has exited first.
+            // tokio's handler chains to this one. `next` would see SIGINT too late if the command exits first.
             // SAFETY: the handler only sets an atomic flag.
             unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
         }
@@ -59,7 +59,7 @@ impl Signals {
     }
 }
 
-/// The exit after a signal, without a message.
+/// The failure for termination by a signal: exit code 128 + signal, and no message.
 pub(crate) fn terminated_by(signal: i32) -> Failure {
     Failure::new(128 + signal as u8, "")
 }

@@ -10,7 +10,7 @@ use crate::failure::print_message;
 /// How often the status is read.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// A watch that moves to another member is current again within this many seconds.
+/// The age in seconds above which a watch is reported as behind. Moving to another member takes less.
 const MAX_AGE: f64 = 1.0;
 
 /// Reports when a watch of `client` falls behind, and when it is current again.

@@ -143,7 +143,7 @@ async fn with_command(
     command: Vec<OsString>,
     address: &str,
 ) -> Outcome<ExitCode> {
-    // Users, certificates and other settings are for another etcd.
+    // Remove the inherited etcdctl variables: their users, certificates and other settings are for another etcd.
     let others = variables("ETCDCTL_").map(|name| (name, None));
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let program = Program { command, variables, log: None };
@@ -166,7 +166,7 @@ async fn until_input_is_closed(
     } else {
         print(&format!("{address}\n"))?;
     }
-    // A thread of its own does not keep this program from exiting.
+    // Read on a separate thread, so that the blocking read does not keep this program from exiting.
     let (send, input_closed) = oneshot::channel();
     thread::spawn(move || {
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());

@@ -30,7 +30,7 @@ pub(crate) fn test() -> Result<()> {
     simulated("test", &[], &[])
 }
 
-/// Runs the lints. Without the flags, the crate is empty.
+/// Runs the lints. They need the simulation's compiler flags, without which the crate is empty.
 pub(crate) fn check() -> Result<()> {
     simulated("clippy", &["--all-targets", "--", "-D", "warnings"], &[])
 }

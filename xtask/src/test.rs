@@ -63,7 +63,7 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     let skipped = fs::read_to_string(not_run.path())?;
     println!("{etcd}; {}", summary(&args, failures.any_was_run(), &skipped));
     if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
-        // These have builds of their own.
+        // The simulation and the benchmark are built separately, so their tests run separately.
         return tested.and(simulate::test()).and(show(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
     }
     tested
@@ -80,7 +80,7 @@ fn command(args: &[String]) -> Command {
     test
 }
 
-/// How many tests are named that were not run for the same reason. The others are counted.
+/// How many skipped tests are named for each reason. The others are only counted.
 const NAMED: usize = 3;
 
 /// The end of the output: what was not run, one line for each reason.

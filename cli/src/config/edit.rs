@@ -40,14 +40,14 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> Outcome<()> {
     }
 }
 
-/// Only the owner can read it, because the document may contain secrets.
+/// Writes a temporary file. Only its owner can read it, because the document may contain secrets.
 fn write(yaml: &str) -> io::Result<TempPath> {
     let mut file = tempfile::Builder::new().prefix("gocore-etcd-").suffix(".yaml").tempfile()?;
     file.write_all(yaml.as_bytes())?;
     Ok(file.into_temp_path())
 }
 
-/// Runs the editor until the file is a document. None if nothing was changed.
+/// Runs the editor until the file is a valid document. None if nothing was changed.
 async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Option<Document>> {
     loop {
         open_editor(path, signals).await?;
@@ -102,13 +102,13 @@ async fn answer() -> Outcome<String> {
     thread::spawn(move || {
         let mut line = String::new();
         let read = io::stdin().lock().read_line(&mut line);
-        // Without an answer, such as after Ctrl-D, it is not asked again.
+        // No answer, such as after Ctrl-D, counts as "no".
         let _ = send.send(if matches!(read, Ok(1..)) { line } else { "n".to_owned() });
     });
     Ok(answer.await.unwrap_or_default())
 }
 
-/// Keeps the edited text, if there is one, and adds to the failure where it is.
+/// Keeps the temporary file if it has edited text, and adds its path to the failure message.
 fn kept(file: TempPath, before: &str, failure: Failure) -> Failure {
     let has_text = match fs::read(&file) {
         Ok(text) => text != before.as_bytes() && !text.trim_ascii().is_empty(),

@@ -9,7 +9,7 @@ use gocore_etcd_core::Document;
 use crate::failure::{self, Failure, Outcome, print_message};
 use crate::output::print;
 
-/// More than the reader of YAML accepts, also in UTF-16.
+/// The most bytes that are read from a file. This exceeds the YAML parser's limit of 16 MiB, also for UTF-16.
 const MAX_BYTES: u64 = 33 << 20;
 
 /// Reads a YAML file, and prints its warnings.
@@ -29,8 +29,8 @@ pub(super) fn read(file: &str) -> Outcome<Document> {
     Ok(document)
 }
 
-/// Reads a document that replaces the stored one. Nothing at all is refused: it is what a failed command or an emptied file
-/// leaves, and would delete every value.
+/// Reads a document that replaces the stored one. Input without content is refused: it is what a failed command or an
+/// emptied file leaves, and would delete every value.
 pub(super) fn parse(yaml: &[u8]) -> Outcome<Document> {
     let document = Document::from_yaml_bytes(yaml)?;
     // An empty document contains no text, so each `#` starts a comment. In UTF-16, these characters have the same bytes.

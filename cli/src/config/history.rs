@@ -48,7 +48,7 @@ fn print_that_copies_remain(name: &str) {
 pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Recorded) {
     let may_have_copies = match recorded {
         Recorded::Version { is_first, .. } => !is_first,
-        // Somebody who may not read the history cannot know.
+        // If the history cannot be read, assume that it has copies.
         Recorded::Nothing | Recorded::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
     };
     if may_have_copies {

@@ -4,7 +4,7 @@ use gocore_etcd_core::Document;
 use gocore_etcd_core::config::engine::Written;
 use gocore_etcd_core::config::{Map, Value};
 
-/// A string, whatever it looks like.
+/// Takes the argument as a string, without parsing it as YAML.
 pub(super) fn string(given: &str) -> Written {
     (&Value::from(given)).into()
 }
@@ -22,7 +22,7 @@ pub(super) fn parse(given: &str) -> Written {
                 || ['"', '\''].iter().any(|quote| given.starts_with(*quote) && given.ends_with(*quote))
         }
         Written::List(_) => given.starts_with('[') && given.ends_with(']'),
-        // `{name}` is a template, and no map with a key without a value.
+        // `{name}` is a template, not a map whose key has no value.
         Written::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(is_omitted),
         Written::Variable { .. } => false,
     };
@@ -45,7 +45,7 @@ pub(super) fn shown(value: &Written) -> String {
     }
 }
 
-/// JSON, which is YAML too, but with numbers and booleans as they were written.
+/// Formats a value on one line as JSON, but with numbers and booleans as they were written.
 fn in_line(value: &Written) -> String {
     match value {
         Written::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),

@@ -17,7 +17,7 @@ pub(crate) struct Program {
     pub(crate) log: Option<PathBuf>,
 }
 
-/// What the guardian shall do. Times are those of [`plan::now`](super::plan::now).
+/// A request to the guardian. Times are those of [`plan::now`](super::plan::now).
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
     Start { program: Program, held_until: Option<u64> },

@@ -43,7 +43,7 @@ use self::message::{Report, Request};
 use self::witness::Witness;
 use crate::failure::{self, Failure, Outcome};
 
-/// The files that this program opens before it forks get the lowest free numbers, which are below this one.
+/// An upper bound for the file descriptors that this program opens before it forks, which get the lowest free numbers.
 const MAX_OWN_FD: RawFd = 1024;
 
 /// How the guardian terminates processes.
@@ -113,7 +113,7 @@ impl Guardian {
         self.request(&Request::Start { program, held_until: held_for.map(plan::after) }).await
     }
 
-    /// Sends for how long the lock is held if it is not renewed.
+    /// Tells the guardian how long the lock remains held without another renewal.
     pub(crate) async fn held_for(&mut self, remaining: Duration) -> Outcome<()> {
         self.request(&Request::HeldUntil(plan::after(remaining))).await
     }
@@ -187,7 +187,7 @@ fn close_ours(except: &[RawFd]) {
     }
 }
 
-/// Kills what a killed guardian has left.
+/// Handles the death of the guardian: kills the remaining processes, and returns the failure to report.
 fn died() -> Failure {
     tree::kill_all();
     Failure::new(failure::OTHER, "the process that watches the command was killed, so the command was killed too")

@@ -7,10 +7,10 @@ use std::time::Duration;
 /// lines.
 const ORPHAN_GRACE: Duration = Duration::from_secs(1);
 
-/// What is due.
+/// What the guardian must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Nothing until this time, or until something happens.
+    /// Wait until this time, or until the next event.
     Wait(u64),
     /// SIGTERM to all processes.
     Terminate,
@@ -69,7 +69,7 @@ impl Plan {
     }
 
     pub(super) fn next(&mut self, now: u64) -> Step {
-        // Without a lock, `held_until` is never reached, and there is no warning before it.
+        // Without a lock, `held_until` is never reached, and no SIGTERM is sent ahead of it.
         let warn_at = if self.held_until == u64::MAX { u64::MAX } else { self.held_until.saturating_sub(self.grace) };
         self.lost |= now >= warn_at && !self.command_has_exited;
         let kill_at = self.held_until.min(self.kill_at);

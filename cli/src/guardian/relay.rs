@@ -30,8 +30,9 @@ pub(super) enum Group {
 
 #[derive(Debug, Default)]
 pub(super) struct Relay {
-    /// The signals that the guardian itself has received. It is outside the process group, so their sender picks
-    /// processes one by one, as `killall` does, and the witness proves nothing.
+    /// The signals that the guardian itself has received. It is outside the process group, so their sender signals
+    /// processes one by one, as `killall` does. That the witness got one too then does not show that the whole group
+    /// did.
     sent_by_pid: HashSet<i32>,
     /// When each signal was last sent to the command.
     passed_at: HashMap<i32, u64>,
@@ -54,8 +55,8 @@ impl Relay {
         self.sent_by_pid.insert(signal);
     }
 
-    /// Whether the command lacks the signal that the guardian has received at that time. Then it is sent to
-    /// `gocore-etcd`.
+    /// Whether a signal that the guardian received at `received_at` was not passed on to the command. If so, the
+    /// guardian sends it to `gocore-etcd`.
     pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
         self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL.as_nanos() as u64) < received_at)
     }

@@ -72,7 +72,7 @@ pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> !
     process::exit(i32::from(served.is_err()))
 }
 
-/// Leaves the process group and returns its id. Stays if a command could not join it again.
+/// Leaves the process group and returns its id. Stays and returns None if a command could not join the group later.
 fn leave_group() -> Option<i32> {
     // SAFETY: plain system calls.
     unsafe { Some(libc::getpgrp()).filter(|group| *group > 0 && libc::setpgid(0, 0) == 0) }

@@ -62,7 +62,8 @@ impl Spawner {
                 if libc::getppid() as u32 != parent {
                     libc::_exit(1);
                 }
-                // This process has missed what the group got before it joined.
+                // This process did not get the signals sent to the group before it joined, so the witness must forget
+                // them.
                 witness.clear();
                 set_mask(libc::SIG_SETMASK, &mask);
                 Ok(())

@@ -28,8 +28,8 @@ pub(super) fn adopt_orphans() -> io::Result<()> {
     Ok(())
 }
 
-/// Sends a signal to all processes below this one. Those that have exited in the meantime, or that run as another user,
-/// do not get it. Returns all of them.
+/// Sends a signal to all processes below this one. Returns all that were found, including those that did not get it
+/// because they have exited or run as another user.
 pub(super) fn signal_all(signal: i32) -> Vec<i32> {
     let found = descendants();
     found.iter().for_each(|pid| send(*pid, signal));

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use crate::signals::{PASSED_ON, block_all, set_of};
 
-/// A witness that was stopped must not delay the guardian for longer.
+/// How long the guardian waits for a response, in case the witness was stopped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The guardian's connection to the witness.

@@ -56,13 +56,13 @@ fn url(text: &str) -> Result<Uri, String> {
     }
 }
 
-/// An empty command would always pass.
+/// Parses `--check-command`. Refuses an empty command, which would always pass.
 fn script(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("must not be empty") } else { Ok(text.to_owned()) }
 }
 
 impl Checks {
-    /// None if there is nothing to check.
+    /// Builds the health check from the flags. None if there is nothing to check.
     pub(super) fn health_check(self) -> Outcome<Option<HealthCheck>> {
         let Self { check: uri, check_command: command, .. } = self;
         if uri.is_none() && command.is_none() {
@@ -111,7 +111,7 @@ async fn check_command(script: &str) -> Result<(), String> {
     let (stderr, mut message) = (child.stderr.take(), Vec::new());
     let reading = async {
         if let Some(mut stderr) = stderr {
-            // The message is only an addition to the exit status.
+            // Read errors are ignored: the message only adds detail to the exit status.
             let _ = (&mut stderr).take(MAX_MESSAGE).read_to_end(&mut message).await;
             let _ = tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await;
         }

@@ -17,7 +17,7 @@ use crate::failure::Outcome;
 use crate::guardian::{Forked, Guardian, Program, Progress};
 use crate::signals::Signals;
 
-/// How long a withdrawal may delay a signal.
+/// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
 /// The guardian gets the deadline several times between two renewals, so that it never takes a renewed lock for an
 /// overdue one.
@@ -46,7 +46,7 @@ impl Supervisor {
         self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
     }
 
-    /// Runs a command and returns when no process of it is left, with an error too.
+    /// Runs a command and returns when none of its processes is left, also in case of an error.
     ///
     /// `withdraw` starts before SIGINT or SIGTERM is passed on, or when the command has exited. It may be cancelled.
     ///

@@ -9,7 +9,7 @@ use crate::guardian::End;
 pub(super) enum Event {
     /// This program has received a signal.
     Signal(i32),
-    /// What the command runs under is lost.
+    /// The lock or leadership was lost.
     Lost,
     /// [`Action::Withdraw`] has finished or timed out.
     Withdrawn,
@@ -21,7 +21,7 @@ pub(super) enum Event {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Start to withdraw what others must not see once the command shuts down: a registration.
+    /// Start withdrawing the registration, so that others no longer see it when the command shuts down.
     Withdraw,
     PassOn(i32),
     /// Kill all processes.
@@ -32,9 +32,9 @@ pub(super) enum Action {
 /// How a supervised command has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// By itself or by a signal.
+    /// The command exited by itself or because of a signal.
     Exited(ExitStatus),
-    /// It was terminated, because what it ran under was lost or about to expire.
+    /// It was terminated, because its lock or leadership was lost or about to expire.
     Lost {
         /// SIGINT or SIGTERM had been received, so the command must not be started again.
         is_stopping: bool,
@@ -55,7 +55,7 @@ impl Verdict {
 enum Withdrawal {
     #[default]
     NotStarted,
-    /// With the signals that wait for it.
+    /// In progress. Holds the signals that are passed on when it has finished.
     Running(Vec<i32>),
     Done,
 }

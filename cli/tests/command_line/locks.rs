@@ -89,7 +89,7 @@ async fn a_stopped_gocore_etcd_does_not_keep_its_command_longer_than_its_lock() 
     let shell = Shell::open().await;
     let mut job = shell.start(&["lock", "a", "--ttl", "4", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
     let command = job.line().await.parse().unwrap();
-    // As Ctrl-Z does.
+    // Stop the process group, as Ctrl-Z does.
     Job::signal(-job.pid(), libc::SIGTSTP);
     let _next = next_owner(&shell).await;
     assert!(!exists(command), "the command exists while the next owner has the lock");
@@ -113,10 +113,10 @@ async fn signals_are_passed_on_once_and_the_lock_waits_for_the_exit() {
     let script = "trap 'echo got' USR1; trap 'echo end; exit 3' TERM; sleep 1000 & echo ready; while :; do wait; done";
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", script]);
     assert_eq!(job.line().await, "ready");
-    // To the whole group, as the terminal sends SIGINT at Ctrl-C.
+    // Signal the whole group, as the terminal sends SIGINT at Ctrl-C.
     Job::signal(-job.pid(), libc::SIGUSR1);
     assert_eq!(job.line().await, "got");
-    // If it were passed on too, the command would get it before this.
+    // If SIGUSR1 were also passed on, the command would get it a second time before this SIGTERM.
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.remaining_output().await, "end\n");
     assert_eq!(job.exited().await.code(), Some(3));
@@ -128,7 +128,7 @@ async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let mut job = shell.start(&["lock", "a", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
     let command: i32 = job.line().await.parse().unwrap();
-    // So that it finds the exit of the command and the signal at the same time.
+    // Stop `gocore-etcd`, so that it finds the exit of the command and the signal at the same time.
     Job::signal(job.pid(), libc::SIGSTOP);
     Job::signal(command, libc::SIGKILL);
     let ended = async || (!exists(command)).then_some(());

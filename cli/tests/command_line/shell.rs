@@ -59,7 +59,7 @@ impl Shell {
         self
     }
 
-    /// The commands from now on reach etcd through a proxy, the client does not.
+    /// Makes later commands reach etcd through a proxy. The test's own client still connects directly.
     pub(crate) fn behind_proxy(self) -> (Self, Proxy) {
         let proxy = Proxy::start(self.server.address());
         (self.set("ETCDCTL_ENDPOINTS", proxy.endpoint()), proxy)

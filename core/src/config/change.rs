@@ -11,7 +11,7 @@ pub struct Change {
     pub value: Option<Value>,
 }
 
-/// The changes that make `new` from `old`, sorted by path. A list is one value. No path is the beginning of another.
+/// The changes that turn `old` into `new`, sorted by path. A list is one value. No path is a prefix of another.
 pub(crate) fn difference(old: &Map, new: &Map) -> Vec<Change> {
     let mut changes = Vec::new();
     add(&mut Vec::new(), old, new, &mut changes);

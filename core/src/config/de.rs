@@ -26,6 +26,7 @@ pub(crate) struct Mismatch {
 }
 
 impl Mismatch {
+    /// Prepends `key` to the path of the mismatched value.
     fn below(mut self, key: &str) -> Self {
         let dot = if self.path.is_empty() || self.path.starts_with('[') { "" } else { "." };
         self.path = format!("{key}{dot}{}", self.path);
@@ -74,9 +75,9 @@ impl serde::de::Error for Mismatch {
 #[derive(Clone, Copy)]
 pub(crate) struct Node<'de> {
     kind: Kind<'de>,
-    /// What was written for a boolean or number.
+    /// The source text of a boolean or number.
     text: Option<&'de str>,
-    /// What a string from the environment is where a list or a map belongs.
+    /// An environment variable's string parsed as YAML, for use where a list or a map is expected.
     parsed: Option<&'de Written>,
 }
 
@@ -126,14 +127,14 @@ impl<'de> From<&'de Written> for Node<'de> {
             Value::Uint(value) => Self { text, ..Kind::Uint(*value).into() },
             Value::Float(value) => Self { text, ..Kind::Float(*value).into() },
             Value::Text(value) => value.as_str().into(),
-            // A scalar is no list and no map.
+            // `Written::Scalar` never holds a list or a map.
             Value::Null | Value::List(_) | Value::Map(_) => Kind::Null.into(),
         }
     }
 }
 
 impl<'de> Node<'de> {
-    /// The value where a list or a map belongs.
+    /// The node to use where a list or a map is expected: `parsed`, if there is one.
     fn collection(self) -> Self {
         self.parsed.map_or(self, Self::from)
     }

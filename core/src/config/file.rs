@@ -53,12 +53,13 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub struct FileSource(Arc<Place>);
 
+/// The file of a source, shared by the source's clones.
 #[derive(Debug)]
 struct Place {
     file: PathBuf,
     /// The path as a string, for errors and logs.
     shown: String,
-    /// What was last found to be ignored in the file.
+    /// The warnings that were last logged for the file.
     warnings: Mutex<Vec<String>>,
 }
 
@@ -100,6 +101,7 @@ impl FileSource {
     }
 }
 
+/// The error for a blocking task that panicked or was cancelled.
 fn unfinished(op: &'static str, error: JoinError) -> Error {
     match error.is_panic() {
         true => Error::new(ErrorKind::Internal, op).with_source(error),
@@ -208,7 +210,7 @@ impl Place {
         }
     }
 
-    /// Logs what is ignored in the file. Not again while that stays the same, because a watch reads the file often.
+    /// Logs the parser's warnings, but only if they have changed, because a watch reads the file often.
     fn warn(&self, warnings: &[String]) {
         let mut known = locked(&self.warnings);
         if *known != warnings {

@@ -23,7 +23,7 @@ pub(crate) type Leaves = BTreeMap<String, Leaf>;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Leaf {
     pub(crate) value: Written,
-    /// The keys that lead to the value, if its path alone would be read as others.
+    /// The keys that lead to the value, if splitting its path would give different keys.
     pub(crate) name: Option<Vec<String>>,
 }
 
@@ -64,7 +64,8 @@ pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>
     }
     let named = |path: &str, leaf: &Found<'_>| !natural(path).eq(leaf.keys.iter().copied());
     let mut is_named: Vec<bool> = flat.iter().map(|(path, leaf)| named(path, leaf)).collect();
-    // The names of some leaves also change how others are read. If that would be wrong, all have one.
+    // The names of some leaves also change how others are read. If the document would then be read back differently,
+    // every leaf gets a name.
     if is_named.contains(&true) && !restored_default(&flat, &is_named, root) {
         is_named.fill(true);
     }
@@ -76,6 +77,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())
 }
 
+/// Whether `unflatten` restores `root` if only the leaves in `is_named` have a name.
 fn restored_default(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root: &Map) -> bool {
     let leaves = flat
         .iter()
@@ -94,6 +96,7 @@ pub(crate) fn flat(root: &Map) -> Map {
     leaves(root).map(|leaf| (leaf.path(), leaf.value.clone())).collect()
 }
 
+/// A leaf of a document, with the keys that lead to it.
 struct Found<'a> {
     keys: Vec<&'a String>,
     value: &'a Value,

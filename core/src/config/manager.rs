@@ -159,15 +159,15 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     /// Sets whether the defaults count as a type, if `T` is a generic map such as `serde_json::Value`. Default: false.
     ///
-    /// Then a value of another kind than its default, such as `port: 80a`, is refused instead of logged, and
-    /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. Any
-    /// other `T` is a type already, and this has no effect.
+    /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
+    /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. For
+    /// any other `T`, this has no effect.
     pub fn strict(self, strict: bool) -> Self {
         self.set_up(|setup| setup.strict = strict)
     }
 
-    /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the one in etcd.
-    /// Default: false, so that it fails to start.
+    /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the current one in
+    /// etcd. Default: false, so that it fails to start.
     ///
     /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and only concerns the first read. A
     /// warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that the configuration is old.
@@ -343,8 +343,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine().map_or_else(Some, |engine| engine.untyped().last_error())
     }
 
-    /// For how long there may have been a newer configuration than the one in force. Zero while all sources are watched
-    /// and can be read; None before the base was read.
+    /// How long the configuration in force may have been out of date. Zero while all sources are watched and can be
+    /// read; None before the base was read.
     pub fn age(&self) -> Option<Duration> {
         self.engine().ok()?.untyped().age()
     }

@@ -13,8 +13,8 @@ enum Step {
     Item(usize),
 }
 
-/// The steps to the deepest value on a path that exists, and the rest of the path. That is empty or starts with `.` or
-/// `[`.
+/// The steps to the deepest value on a path that exists, and the rest of the path. The rest is empty or starts with `.`
+/// or `[`.
 fn follow<'a>(value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
         Written::Map(map) => follow_map(map, path),
@@ -27,7 +27,7 @@ fn follow<'a>(value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
 fn follow_map<'a>(map: &WrittenMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
     let entries = map.entries.iter().filter_map(|(key, value)| {
         let rest = after_key(path.strip_prefix('.')?, key)?;
-        // If a key has a value and others continue it after a dot, a new one may do so too.
+        // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
         let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
         let is_sibling = rest.starts_with('.') && matches!(value, Written::Scalar { .. }) && has_siblings();
         (!is_sibling).then(|| after(Step::Key(key.clone()), value, rest))
@@ -158,6 +158,7 @@ impl WrittenMap {
         })
     }
 
+    /// Calls `change` with this map wrapped in a `Written`.
     fn as_value<T>(&mut self, change: impl FnOnce(&mut Written) -> T) -> T {
         let mut root = Written::Map(std::mem::take(self));
         let result = change(&mut root);

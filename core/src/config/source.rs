@@ -85,14 +85,14 @@ pub trait Source: Send + Sync {
         None
     }
 
-    /// The same source for a manager. That calls [`Source::approve`] for what may be kept for a start without the store.
-    /// None if the source keeps nothing.
+    /// Returns this source in the form that a manager uses. The manager calls [`Source::approve`] for each document
+    /// that may be cached for a start without the store. None if the source keeps nothing.
     #[doc(hidden)]
     fn managed(&self) -> Option<Arc<dyn Source>> {
         None
     }
 
-    /// The program has accepted a configuration with the document of this revision.
+    /// Called when the program has accepted a configuration with the document of this revision.
     #[doc(hidden)]
     fn approve(&self, revision: i64) {
         let _ = revision;
@@ -133,7 +133,7 @@ pub trait SourceWatch: Send {
         None
     }
 
-    /// For a watch that loads the document again and again: how long it has been waiting for one.
+    /// For a watch that reloads the document repeatedly: how long it has been waiting for a successful load.
     #[doc(hidden)]
     fn pending_load(&self) -> Option<PendingLoad> {
         None
@@ -145,7 +145,7 @@ pub trait SourceWatch: Send {
 pub struct PendingLoad(Arc<Mutex<Option<BootTime>>>);
 
 impl PendingLoad {
-    /// A load starts. After a failed one, the time keeps running.
+    /// Notes that a load starts. After a failed load, the earlier start time is kept.
     pub(super) fn start(&self) {
         locked(&self.0).get_or_insert_with(BootTime::now);
     }

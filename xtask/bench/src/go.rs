@@ -29,7 +29,7 @@ const REGISTRATIONS: usize = 10_000;
 /// How long to wait after the registrations before measuring. A renewal is due at a third of the TTL of 15 s; the Go
 /// package sends the first one at once.
 const SETTLED: Duration = Duration::from_secs(5);
-/// How long to measure: two renewals of each registration.
+/// How long to measure. It covers two renewals of each registration.
 const STEADY: Duration = Duration::from_secs(10);
 
 #[derive(clap::Args)]
@@ -168,7 +168,7 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &Plain, round: usi
 /// registrations.
 ///
 /// If one of them then fails to deregister its instances, for example because their leases have expired on a busy
-/// machine, that is a remark: everything was measured.
+/// machine, that is only reported as a remark, because the measurement is complete.
 async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec<String>) -> Result<[Measured; 2]> {
     let mut took = [Duration::ZERO; 2];
     for place in 0..2 {

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::measure::{Round, Work, repeat};
 
-/// So long that no lock expires during the benchmark.
+/// The TTL of locks, long enough that none expires during the benchmark.
 pub(crate) const TTL: Duration = Duration::from_secs(60);
 /// The lock that is held by another client while `try_lock` is measured.
 pub(crate) const HELD: &str = "held";
@@ -105,12 +105,12 @@ pub(crate) fn lock(ours: &Client) -> impl Work {
     async move |until| repeat(until, async || ours.lock("free", TTL).await?.unlock().await).await
 }
 
-/// A reader, or a permit of a semaphore.
+/// Acquires and releases a read lock, or a permit of a semaphore.
 pub(crate) fn shared_lock(ours: &Client, options: gocore_etcd_core::LockOptions) -> impl Work {
     async move |until| repeat(until, async || ours.lock_with("free", TTL, options).await?.unlock().await).await
 }
 
-/// etcd's own lock service.
+/// Locks and unlocks with etcd's own lock service.
 pub(crate) fn plain_lock(plain: &Plain, lease: i64) -> impl Work {
     let mut locks = plain.lock_client();
     async move |until| {
@@ -126,7 +126,7 @@ pub(crate) fn campaign(ours: &Client) -> impl Work {
     async move |until| repeat(until, async || ours.campaign("led", VALUE, TTL).await?.resign().await).await
 }
 
-/// etcd's own election service.
+/// Campaigns and resigns with etcd's own election service.
 pub(crate) fn plain_campaign(plain: &Plain, lease: i64) -> impl Work {
     let mut elections = plain.election_client();
     async move |until| {

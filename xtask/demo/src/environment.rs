@@ -141,7 +141,7 @@ impl Environment {
                 for kv in deleted.filter_map(|event| event.kv()) {
                     let key = String::from_utf8_lossy(kv.key()).into_owned();
                     if sender.send(Deletion { key, revision: kv.mod_revision(), at }).is_err() {
-                        // The part has ended.
+                        // This part of the demo has ended and dropped the receiver.
                         return;
                     }
                 }

@@ -78,7 +78,7 @@ impl Scenario<'_> {
     }
 }
 
-/// By how many milliseconds the first is earlier; negative if it is later.
+/// Formats how many milliseconds `first` is before `second`; negative if it is later.
 fn ahead(first: Duration, second: Duration) -> String {
     match second.checked_sub(first) {
         Some(ahead) => format!("{:.0} ms", millis(ahead)),

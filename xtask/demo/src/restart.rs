@@ -110,7 +110,7 @@ impl Restart<'_> {
         let path = self.environment.cache.path().join("files");
         self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
         let configured = self.workers.worker(worker).expect_event("configured").await?;
-        // The change from the defaults.
+        // Skip the first change, from the defaults to the values that were read.
         self.workers.worker(worker).expect_event("changed").await?;
         self.workers.worker(worker).send(json!({"do": "pick", "name": NAME}))?;
         let picked = self.workers.worker(worker).expect_event("picked").await?;

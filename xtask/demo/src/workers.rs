@@ -170,6 +170,7 @@ impl Worker {
         }
     }
 
+    /// Waits for the first event with one of these names. Other events are kept for later.
     async fn first(&mut self, names: &[&str]) -> Result<Event> {
         if let Some(at) = self.waiting.iter().position(|event| names.contains(&event.name())) {
             return Ok(self.waiting.remove(at).expect("the position is valid"));

@@ -58,7 +58,7 @@ fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result
         bail!("{} has the checksums of other files: choose another directory", out.join(SUMS).display());
     }
     fs::create_dir_all(out).with_context(named)?;
-    // The tools run in other directories.
+    // The path must be absolute, because the tools run in other directories.
     let staged = tempfile::tempdir_in(std::path::absolute(out).with_context(named)?).with_context(named)?;
     build(staged.path())?;
     let moved = |name: OsString| fs::rename(staged.path().join(&name), out.join(&name)).map(|()| out.join(name));
@@ -85,7 +85,7 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
     output_of(&mut tar).map(drop)
 }
 
-/// The Rust crate.
+/// Packages the Rust crate into `out`.
 fn rust(out: &Path) -> Result<()> {
     output_of(&mut cargo(&["package", "--locked", "--package", "gocore-etcd-core", "--no-verify", "--allow-dirty"]))?;
     let name = format!("gocore-etcd-core-{VERSION}.crate");

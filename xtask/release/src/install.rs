@@ -120,7 +120,7 @@ impl Target {
     }
 
     /// Installs a file of `ffi/install` in a directory below that of the libraries, with the version, the libraries and
-    /// the relative path to the prefix template in.
+    /// the relative path to the prefix filled in.
     fn template(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
         let from = workspace.join("ffi/install").join(name);
         let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;

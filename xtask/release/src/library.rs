@@ -30,7 +30,7 @@ impl Library {
     /// The output of the tool that failed.
     pub fn stripped(&self, tools: &Binutils) -> Result<Self> {
         if cfg!(target_os = "macos") {
-            // Its tools have other options.
+            // Nothing is stripped on macOS, whose tools have different options.
             return Ok(self.clone());
         }
         let dir = self.archive.with_file_name("for-users");

@@ -147,7 +147,7 @@ fn standard_library() -> Result<String> {
 }
 
 fn cargo(args: &[&str]) -> Result<String> {
-    // With this setting of a developer, `cargo tree` would list the whole workspace.
+    // If a developer has set this variable, `cargo tree` would list the whole workspace.
     output_of(crate::cargo::cargo(args).env_remove("CARGO_RESOLVER_FEATURE_UNIFICATION"))
 }
 

@@ -29,7 +29,7 @@ impl Platform {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::X86_64, Self::Aarch64, Self::X86_64Musl, Self::Aarch64Musl];
 
-    /// The one of this machine, with glibc.
+    /// The platform with this machine's architecture and glibc.
     pub fn of_machine() -> Self {
         if env::consts::ARCH == "aarch64" { Self::Aarch64 } else { Self::X86_64 }
     }

@@ -44,8 +44,8 @@ impl Zig {
         self.build_for(platform, &mut cargo)?;
         cargo.arg("rustc");
         if platform.is_musl() {
-            // Rust links musl into everything by default. A shared library must use that of the program. maturin sets
-            // the same flag, so both share what they build.
+            // Rust links musl into everything by default. A shared library must use the musl of the program that loads
+            // it. maturin sets the same flag, so both share what they build.
             cargo.args(["--config", &format!("target.{target}.rustflags=['-C', 'target-feature=-crt-static']")]);
         } else {
             target += ".2.28";

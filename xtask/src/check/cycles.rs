@@ -19,11 +19,11 @@ const CRATES: &[&str] = &["core", "cli", "ffi"];
 /// The names from the crate's root to a module or an item.
 type Names<'a> = Vec<&'a str>;
 
-/// Through how many modules an item may be exported. The imports of a module inside a file count as those of the file, so
-/// they can seem to have no end.
+/// The longest chain of re-exports that is followed. The imports of an inline module count as those of its file, so a
+/// chain can appear to be endless.
 const MAX_EXPORTS: usize = 8;
 
-/// For each module the modules beside it that it uses, each with the first line that does.
+/// For each module, the sibling modules that it uses, each with the first line that uses it.
 type Uses<'a> = BTreeMap<Names<'a>, BTreeMap<Names<'a>, String>>;
 
 /// # Errors
@@ -61,7 +61,7 @@ fn read(root: &Path, folder: &Path, files: &mut BTreeMap<String, String>) -> std
 /// The lines that make a cycle, if there is one.
 fn cycle(files: &BTreeMap<String, String>) -> Option<Vec<String>> {
     let mut uses = uses(files);
-    // Without the modules that use no others, again and again, only those remain that lead into a cycle.
+    // Repeatedly remove the modules that use no others. Only those that lead into a cycle remain.
     loop {
         let before = uses.len();
         let left: Vec<_> = uses.keys().cloned().collect();
@@ -110,7 +110,7 @@ fn module(file: &str) -> Names<'_> {
     names.filter(|name| !matches!(*name, "mod" | "lib" | "main")).collect()
 }
 
-/// The module that defines the item with this path, also if others export it.
+/// The module that defines the item with this path, following re-exports.
 fn defined_in<'a>(
     mut path: Names<'a>,
     modules: &BTreeMap<Names<'a>, &String>,

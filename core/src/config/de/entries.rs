@@ -86,7 +86,8 @@ struct Branch<'a, 'de> {
 }
 
 impl<'de> Branch<'_, 'de> {
-    /// The first value that is no map, or a map for which `is_key` is false. Its siblings become the next entries.
+    /// Descends to the first value that is not a map, or is a map for which `is_key` is false. Its siblings become the
+    /// next entries.
     fn first_value(self, is_key: impl Fn(&WrittenMap) -> bool) -> Node<'de> {
         let mut node = Node::from(self.map);
         while let Kind::Map(map) = node.kind

@@ -12,6 +12,7 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
     }
 }
 
+/// Parses a decimal integer.
 pub(super) fn whole(text: &str) -> Option<Value> {
     text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Uint)).ok()
 }

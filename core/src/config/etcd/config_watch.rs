@@ -23,9 +23,9 @@ pub struct ConfigWatch {
     watch: Watch,
     tracker: Tracker,
     fallback: CacheFallback,
-    /// How old the last known document was when the watch started with it. None for every later one.
+    /// The age of the cached document that the watch started with. None for all later documents.
     age: Option<Duration>,
-    /// Reads whether a deletion is final.
+    /// The pending read that checks whether the configuration is still deleted.
     is_stored: Reading<Option<Result<bool>>>,
 }
 
@@ -111,7 +111,7 @@ impl ConfigWatch {
                 biased;
                 () = self.source.client.tasks().closing() => return Err(Error::closed(OP)),
                 update = self.watch.try_next() => {
-                    // An answer from before the update does not count.
+                    // Discard a deletion check that started before this update.
                     self.is_stored = Reading::none();
                     let update = update.map_err(|error| {
                         self.confirm();
@@ -136,7 +136,7 @@ impl ConfigWatch {
                         self.tracker.begin(Stored::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
                         self.age = Some(age);
                     } else if !self.source.known.is_managed {
-                        // A manager has learned this from its load, with the age.
+                        // A manager already knows from its own load that the cached state is empty, and how old it is.
                         return Ok(self.tracker.confirm_deletion());
                     }
                 }
@@ -154,7 +154,7 @@ impl ConfigWatch {
 }
 
 impl ConfigWatch {
-    /// Reports to the cache until when the known document was the newest.
+    /// Tells the cache how recently the known document was still up to date.
     fn confirm(&self) {
         let staleness = self.watch.staleness();
         if staleness.has_snapshot() {

@@ -96,8 +96,8 @@ impl EtcdSource {
         Ok(document.unwrap_or_default())
     }
 
-    /// Saves exactly the bytes of a version again, in one revision, and returns that. It is a save like any other:
-    /// watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
+    /// Saves exactly the bytes of a version again, in one revision, and returns that revision. It is a save like any
+    /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
     /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
     /// revisions, or from the newest version once those are compacted. Sends four requests for a version.
@@ -135,7 +135,7 @@ impl EtcdSource {
         self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.all())).await.map(drop)
     }
 
-    /// Whether versions are recorded, and the newest is not what is stored.
+    /// Whether the history has versions, and the newest one differs from the stored configuration.
     pub(super) async fn differs_from_history(&self) -> Result<bool> {
         let kv = self.kv("config.history");
         let digest = copy::digest(&copy::encode(&super::read(&kv, &self.prefix, 0).await?.leaves));

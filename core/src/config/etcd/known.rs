@@ -1,4 +1,4 @@
-//! What a source has last read or written, and what of that the cache keeps.
+//! The values that a source has last read or written, and which of them are written to the cache.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
@@ -15,7 +15,7 @@ pub(super) struct Known {
     newest: Mutex<Option<(Stored, Stamp)>>,
     /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
-    /// Whether a manager decides what is kept there.
+    /// Whether a manager decides which values are written to the cache.
     pub(super) is_managed: bool,
     /// The values that were last given to the cache.
     kept: Mutex<Option<Stored>>,
@@ -64,7 +64,7 @@ impl Known {
         }
     }
 
-    /// Keeps the known values if they are those of the document of `revision`, which a manager has accepted.
+    /// Caches the known values if they belong to the document at `revision`, which a manager has accepted.
     pub(super) fn approve(&self, revision: i64) {
         let is_approved = |(stored, _): &(Stored, Stamp)| {
             stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
@@ -83,7 +83,7 @@ impl Known {
         }
     }
 
-    /// Keeps the values for a start without etcd, unless one of them cannot be read.
+    /// Caches the values for a start without etcd, unless one of them cannot be read.
     fn keep(&self, stored: &Stored, stamp: Stamp) {
         if self.cache.is_used() && is_readable(stored) {
             *locked(&self.kept) = Some(stored.clone());
@@ -96,6 +96,7 @@ impl Known {
         State::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
     }
 
+    /// Whether the newest known values are the ones that were last given to the cache.
     fn is_kept(&self) -> bool {
         let kept = locked(&self.kept).clone();
         kept.zip(self.get()).is_some_and(|(kept, newest)| kept.leaves == newest.leaves)

@@ -21,7 +21,7 @@ pub(super) struct Leaf {
     /// The stored text, so that it can be stored again as it is.
     pub(super) text: Arc<[u8]>,
     pub(super) value: Result<Written, YamlError>,
-    /// What is probably a mistake in the text.
+    /// Warnings about probable mistakes in the text.
     pub(super) warnings: Vec<YamlError>,
     /// The keys that lead to the value, if the text names them.
     pub(super) name: Option<Vec<String>>,
@@ -134,7 +134,8 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
     Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(error.to_string())
 }
 
-/// Only the name in its comment shows that a key with a slash is one of this configuration.
+/// Whether a key may belong to a nested configuration: it contains a slash, and its value has no comment that names its
+/// keys.
 pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
     key.contains(&b'/') && leaf.name.is_none()
 }

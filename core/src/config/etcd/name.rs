@@ -1,4 +1,4 @@
-//! The comment that names the keys of a value, where its key in etcd does not show them.
+//! A YAML comment after a stored value that lists the map keys leading to it, if its etcd key does not show them.
 //!
 //! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The Go package ignores the comment. A
 //! plain put by an operator removes it.

@@ -18,7 +18,7 @@ pub(super) const MAX_COMPARED: usize = 100;
 /// The most operations that do not make the transaction wider than its compares.
 const MAX_CHANGES: usize = MAX_COMPARED + 1;
 
-/// Marks a leaf that the transaction puts. It gets the revision of the transaction.
+/// The placeholder mod revision of a leaf that the transaction puts. It is replaced by the transaction's revision.
 const PUT: i64 = 0;
 
 /// How a document is saved.
@@ -70,8 +70,8 @@ impl SavePlan {
         Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
     }
 
-    /// As [`SavePlan::replacing`], for exactly these keys and values. Without any, the configuration is deleted. The
-    /// transaction also has the few `conditions` and the `other_ops` of the history.
+    /// As [`SavePlan::replacing`], for exactly these keys and values. If `leaves` is empty, the configuration is
+    /// deleted. The transaction also has the few `conditions` and the `other_ops` of the history.
     pub(super) fn storing(
         prefix: &str,
         known: &Stored,
@@ -142,7 +142,7 @@ fn nest(mut ops: Vec<Op>, compares: usize, width: usize) -> Vec<Op> {
     }
     let top = |levels: usize| compares.max(width / levels);
     let fits = |levels: &usize| top(*levels) * capacity(width - top(*levels), levels - 1) >= ops.len();
-    // Millions of operations fit. If there are more, etcd refuses the request with an clear error.
+    // Millions of operations fit. If there are more, etcd refuses the request with a clear error.
     let Some(levels) = (2..=width - compares).find(fits) else { return ops };
     let (groups, width_below) = (top(levels), width - top(levels));
     let group_size = ops.len().div_ceil(groups);

@@ -65,7 +65,7 @@ impl EtcdSource {
                     return Ok(revision);
                 }
                 Ok(None) => known = None,
-                // Knowing which keys to delete makes the request smaller, up to a third of the size.
+                // If the stored keys are known, the request needs no range deletes and may shrink to a third.
                 Err(error) if known.is_none() && may_read && is_too_large(&error) => {
                     may_read = false;
                     known = Some(read(&kv, &self.prefix, 0).await?);
@@ -88,7 +88,7 @@ impl EtcdSource {
         Ok(self.modify(kv, "save", |stored| Ok((leaves(stored), ()))).await?.0)
     }
 
-    /// Reads what is stored, and stores what `change` makes of it. Starts again if somebody else has saved in between.
+    /// Reads what is stored, and stores the result of `change`. Starts again if somebody else has saved in between.
     pub(super) async fn modify<T>(
         &self,
         kv: &KvClient,
@@ -160,7 +160,7 @@ impl EtcdSource {
     }
 }
 
-/// Not true if etcd's database is full: then the request may have been applied.
+/// Whether etcd refused the request for its size. False if the database is full: the request may have been applied.
 pub(super) fn is_too_large(error: &Error) -> bool {
     error.kind() == ErrorKind::ResourceExhausted && !error.maybe_applied()
 }

@@ -11,8 +11,8 @@ use crate::error::{Error, Result};
 use crate::time::Deadline;
 use crate::watch::{Change, Update};
 
-/// How long nothing must be stored before this is reported. The Go package saves by deleting all keys in one request and
-/// writing the new ones in the next.
+/// How long the configuration must stay empty before a deletion is reported. The Go package saves by deleting all keys
+/// in one request and writing the new ones in the next.
 pub(super) const DELETION_DELAY: Duration = Duration::from_secs(1);
 
 /// The state of one watch on a configuration.
@@ -119,14 +119,14 @@ impl Tracker {
         self.deletion_due.unwrap_or(Deadline::NEVER)
     }
 
-    /// Nothing is stored: returns the change to report.
+    /// Called when a read has confirmed that nothing is stored. Returns the change to report.
     pub(super) fn confirm_deletion(&mut self) -> ConfigChange {
         self.changed = false;
         self.deletion_due = None;
         self.report(None)
     }
 
-    /// Something is stored again and its event will follow, or the read failed.
+    /// Called when the read failed, or found values whose watch event has not arrived yet.
     pub(super) fn postpone_deletion(&mut self) {
         self.deletion_due = Some(Deadline::after(DELETION_DELAY));
     }

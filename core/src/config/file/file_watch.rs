@@ -15,8 +15,8 @@ use crate::config::value::Map;
 use crate::error::{ErrorKind, Result};
 use crate::tasks::Reading;
 
-/// Saving a file causes several events. The file is read after no event came for this time, but at the latest after
-/// `MAX_SETTLING`.
+/// Saving a file causes several events. The file is read once there has been no event for this long, but at the latest
+/// after `MAX_SETTLING`.
 const SETTLING: Duration = Duration::from_millis(50);
 const MAX_SETTLING: Duration = Duration::from_secs(1);
 /// Some programs delete or truncate a file before they write it again. A file counts as deleted after it was missing or
@@ -24,13 +24,13 @@ const MAX_SETTLING: Duration = Duration::from_secs(1);
 const GONE_AFTER: Duration = Duration::from_secs(1);
 /// How often to read the file without a notification. Network file systems do not report writes of other machines.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
-/// The same if the system provides no notifications at all, for lack of memory or file handles.
+/// The read interval if the system provides no notifications at all, for lack of memory or file handles.
 const SHORT_READ_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct FileWatch {
     source: FileSource,
     notifications: Arc<Notifications>,
-    /// Reads the file. Its result has the time until the next read without a notification.
+    /// The pending read of the file. Its result includes the time until the next read without a notification.
     reading: Reading<Result<(Duration, Result<Document>)>>,
     /// When to read the file next.
     due: Instant,
@@ -70,7 +70,7 @@ impl FileWatch {
             tokio::select! {
                 biased;
                 () = self.notifications.changed() => {
-                    // What was read before the change does not count.
+                    // Discard a read that started before this change.
                     self.reading = Reading::none();
                     let now = Instant::now();
                     let since = *self.unsettled_since.get_or_insert(now);
@@ -87,7 +87,7 @@ impl FileWatch {
         let found = match found {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 let gone_at = *self.missing_since.get_or_insert(now) + GONE_AFTER;
-                // Before the first report there was no file that could be about to be written again.
+                // Wait in case the file is being rewritten. The first report does not wait.
                 if self.reported.is_some() && now < gone_at {
                     self.due = gone_at;
                     return None;

@@ -73,7 +73,7 @@ impl Notifications {
     }
 
     fn try_follow(&self, watched: &mut Option<Watched>, file: &Path) -> notify::Result<()> {
-        // After each change, compare again: the path may have changed before it was watched.
+        // After starting a watcher, resolve the path again: it may have changed before it was watched.
         for _ in 0..3 {
             let route = Route::to(file)?;
             let is_current =

@@ -10,7 +10,7 @@ use tempfile::NamedTempFile;
 
 use super::links::MAX_LINKS;
 
-/// The new content of a file, beside it in a temporary file. Dropping it removes that.
+/// The new content of a file, in a temporary file in the same directory. Dropping this removes the temporary file.
 pub(super) struct NewFile {
     temporary: NamedTempFile,
     target: PathBuf,

@@ -159,7 +159,7 @@ impl FileText {
         }
     }
 
-    /// The bytes of another text in the encoding of this one. None if it lacks a character.
+    /// Encodes `text` in this file's encoding. None if the encoding cannot represent one of its characters.
     fn encode(&self, text: &str) -> Option<Vec<u8>> {
         let mark = self.has_byte_order_mark.then_some('\u{feff}');
         let chars = mark.into_iter().chain(text.chars());
@@ -182,7 +182,7 @@ impl FileText {
         }
     }
 
-    /// The byte that a mark stands for.
+    /// The unreadable byte that a private-use character stands for.
     fn unreadable_byte(&self, mark: char) -> Option<&Unreadable> {
         self.unreadable.get(u32::from(mark).checked_sub(FIRST_MARK)? as usize)
     }

@@ -1,4 +1,4 @@
-//! Changes the newest content of a file, so that what somebody else writes in the meantime stays.
+//! Applies changes to the current content of a file, so that concurrent changes by others are kept.
 
 use std::io;
 use std::time::Duration;
@@ -21,7 +21,7 @@ const MAX_TRIES: usize = 100;
 const WRITE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 impl Place {
-    /// Makes this the document of the file. Replaces a file that cannot be read.
+    /// Saves `document` to the file. Replaces a file that cannot be read.
     pub(super) fn save(&self, document: &Document) -> Result<Document> {
         let root = document.nested();
         check(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
@@ -52,8 +52,9 @@ impl Place {
         self.update(None, |stored| edit.changes(stored?))
     }
 
-    /// `changes` gets the stored document; None if there is none. `whole` is their result, if the caller knows how its
-    /// scalars are written.
+    /// Applies changes to the file, and retries if somebody else writes it meanwhile. `changes` gets the stored
+    /// document, or None if there is none. `whole` is the resulting document, if the caller knows the text of its
+    /// scalars.
     pub(super) fn update(
         &self,
         whole: Option<&WrittenMap>,
@@ -105,6 +106,7 @@ impl Place {
         }
     }
 
+    /// The error for a failed write of the file.
     fn unsaved(&self, error: io::Error) -> Error {
         if error.kind() == io::ErrorKind::ResourceBusy {
             let why = "this file is mounted by itself and cannot be replaced: mount its directory instead";

@@ -19,7 +19,8 @@ pub(crate) fn natural(path: &str) -> impl Iterator<Item = &str> {
 /// Leaves without a name take over the names of their neighbours: beside `labels.k8s.io/app` with the name
 /// `[labels, k8s.io/app]`, `labels.k8s.io/tier` has two keys, too.
 ///
-/// If a path has a value and others below it, the others become keys with dots. A null or an empty map gives way.
+/// If a path has a value and others below it, the others become keys with dots. A null or an empty map at that path is
+/// dropped instead.
 pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, Written)>) -> WrittenMap {
     let (mut root, mut names, mut unnamed) = (WrittenMap::default(), Names::default(), Vec::new());
     for (path, name, value) in leaves {

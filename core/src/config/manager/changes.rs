@@ -58,6 +58,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
         !self.is_over() && self.shared.in_force().generation != self.last.generation
     }
 
+    /// Whether the manager was reset since this listener was created.
     fn is_over(&self) -> bool {
         self.shared.in_force().generation.epoch != self.last.generation.epoch
     }

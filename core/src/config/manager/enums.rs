@@ -1,9 +1,10 @@
 //! Finds the enums in a program's defaults that have their values and the choice of a variant in one map:
 //! `#[serde(tag = "…")]` and `#[serde(untagged)]`.
 //!
-//! A source may choose another variant than the defaults have, and then their values must not apply to it. But documents
-//! are merged before they are converted, and serde does not describe types. Its errors do: they name what was expected.
-//! So each map of the defaults is once replaced by a boolean.
+//! A source may choose another variant than the defaults have, and then the default variant's values must not apply to
+//! it. But documents are merged before they are converted, and serde does not describe types. Its errors do: they name
+//! what was expected. So each map of the defaults is replaced by a boolean in turn, and the resulting error is
+//! examined.
 
 use serde::de::DeserializeOwned;
 
@@ -17,9 +18,9 @@ pub(super) type Path = Vec<String>;
 /// The enums in a program's defaults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Enums {
-    /// Those whose variants differ in one value.
+    /// The tagged enums: one field names the variant.
     pub(super) tagged: Vec<(Path, Variant)>,
-    /// Those whose variants differ in their fields only.
+    /// The untagged enums: the variants differ only in their fields.
     pub(super) untagged: Vec<Path>,
 }
 
@@ -73,7 +74,7 @@ pub(super) fn value_at<'a>(value: &'a mut Written, path: &[String]) -> Option<&'
     }
 }
 
-/// Why the defaults are no `T` with another value at a path. Empty if they are one.
+/// The error of deserializing the defaults as `T` with `value` at `path`. Empty if that succeeds.
 fn error_with<T: DeserializeOwned>(defaults: &mut Written, path: &[String], value: Value) -> String {
     let mut value = Written::from(&value);
     let mut swap = |defaults: &mut Written| {

@@ -23,7 +23,7 @@ pub(super) struct Environment {
 }
 
 impl Environment {
-    /// Sets the value at a path, which the flag `name` has given.
+    /// Sets the value at a path, as given by the flag `name`.
     pub(super) fn insert(&mut self, path: &[String], name: &str, value: Written) {
         let nest = |value, key: &String| Written::map([(key.clone(), value)].into());
         if let Written::Map(map) = path.iter().rev().fold(value, nest) {
@@ -76,19 +76,19 @@ pub(super) fn unknown(prefix: &str, defaults: &Map, set: impl Iterator<Item = St
     set.filter(|_| !start.is_empty()).filter(is_unknown).collect()
 }
 
-/// The first name of the variable for the value at a path.
+/// The preferred name of the variable for the value at a path.
 pub(super) fn name_of(prefix: &str, path: &[String]) -> String {
     start(prefix) + &path.join("_").replace(['.', '-'], "_").to_uppercase()
 }
 
-/// How the names of all variables start. Many libraries want the underscore in the prefix, so it is accepted there.
+/// The common prefix of all variable names. A trailing underscore in `prefix` is accepted, as many libraries expect it.
 fn start(prefix: &str) -> String {
     let prefix = prefix.replace('-', "_").to_uppercase();
     if prefix.is_empty() || prefix.ends_with('_') { prefix } else { prefix + "_" }
 }
 
-/// The possible names of a variable, the first one first. The fields `max_connections` and `maxConnections` are read from
-/// `…_MAX_CONNECTIONS`, or else from `…_MAXCONNECTIONS`, which the Go package uses for its field `MaxConnections`.
+/// The possible names of a variable, in order of precedence. The fields `max_connections` and `maxConnections` are read
+/// from `…_MAX_CONNECTIONS`, or else from `…_MAXCONNECTIONS`, which the Go package uses for its field `MaxConnections`.
 type Names = [String; 3];
 
 struct Reader<'a> {

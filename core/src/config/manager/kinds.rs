@@ -6,7 +6,7 @@ use crate::config::de::Node;
 use crate::config::value::{Map, Value};
 use crate::config::written::{Written, WrittenMap, typical_item};
 
-/// The values of another kind than their default, each as `path: expected …, found …`.
+/// The values whose type differs from that of their default, each as `path: expected …, found …`.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Mismatches {
     pub(super) refused: Vec<String>,
@@ -106,7 +106,7 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
     defaults.get(key).is_some_and(|default| default.as_map().is_none_or(|below| has_field(below, rest)))
 }
 
-/// The paths of the values for which `fields` has no field. Null is no value.
+/// The paths of the values for which `fields` has no field. Null values are skipped.
 pub(super) fn without_field(values: &WrittenMap, fields: &Map) -> Vec<String> {
     let mut paths = Vec::new();
     for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {

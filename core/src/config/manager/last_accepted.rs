@@ -1,4 +1,4 @@
-//! What a program starts with if it refuses the newest configuration: the one that it has accepted before its restart.
+//! The configuration that a program accepted before its restart. It starts with that if it refuses the newest one.
 
 use std::sync::Arc;
 

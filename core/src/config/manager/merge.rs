@@ -43,7 +43,7 @@ pub(super) fn merge_into(lower: &mut WrittenMap, upper: WrittenMap) {
 /// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package, and get the form that `known`
 /// has.
 pub(super) fn with_known_names(document: &WrittenMap, known: &WrittenMap) -> WrittenMap {
-    // Another variant has names of its own.
+    // If the document selects another enum variant, only the tag keeps the known spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);
     let tag = tag.and_then(|key| Some([(key.clone(), known.entries.get(key)?.clone())].into()));
     let tag = tag.map(|entries| WrittenMap { entries, ..WrittenMap::default() });

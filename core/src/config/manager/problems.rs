@@ -39,7 +39,7 @@ impl Problems {
         self.0.last().map(|(_, error, _)| error.clone())
     }
 
-    /// For how long each problem has existed that keeps a newer configuration from being in force.
+    /// The age of each problem that keeps a newer configuration from being applied.
     pub(super) fn ages(&self) -> impl Iterator<Item = Duration> {
         self.0.iter().filter(|(problem, ..)| *problem != Problem::Handler).map(|(.., since)| since.elapsed())
     }

@@ -31,7 +31,7 @@ pub struct Setup {
     pub overrides: Document,
     /// Whether the environment variables `{NAME}_{PATH}` are used. Overrides take precedence over them.
     pub environment: bool,
-    /// What the names of environment variables start with instead of the name. It also selects them.
+    /// What the names of environment variables start with instead of the name. Setting it also enables them.
     pub environment_prefix: Option<String>,
     /// What is saved if nothing is stored. None means the defaults.
     pub saved_defaults: SavedDefaults,
@@ -39,7 +39,7 @@ pub struct Setup {
     pub required: Vec<Vec<String>>,
     /// The maps of the defaults that are variants of a union, with their paths.
     pub variants: Vec<(Vec<String>, Variant)>,
-    /// The paths of the maps of the defaults that are variants of a union, but do not differ from others in one value.
+    /// The paths of the maps of the defaults that are variants of a union, but have no tag field.
     pub untagged: Vec<Vec<String>>,
     /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a value
     /// without quotes is.
@@ -61,7 +61,8 @@ pub enum SavedDefaults {
     Only(Document),
     /// Nothing.
     None,
-    /// Nothing. The document is that of `Only`: list items that it lacks are not stored by later writes either.
+    /// Nothing. The document is the defaults without secrets, as for `Only`: later writes do not store list items that
+    /// it lacks either.
     NoneOf(Document),
 }
 
@@ -139,7 +140,7 @@ impl Settings {
         without(&merged.values(), &own.values())
     }
 
-    /// Gives values the kind of their default where they can have it, unless the caller has types of its own.
+    /// Converts values to the type of their default where possible, unless the caller has types of its own.
     pub(super) fn conform(&self, document: &mut WrittenMap) {
         if !self.is_typed {
             document.expect_strings_of(self.defaults.nested());
@@ -149,7 +150,7 @@ impl Settings {
         }
     }
 
-    /// The values that still have another kind after [`Settings::conform`].
+    /// The values whose type still differs from their default's after [`Settings::conform`].
     pub(super) fn mismatches(&self, document: &WrittenMap) -> Mismatches {
         if self.is_typed {
             Mismatches::default()

@@ -34,7 +34,7 @@ pub(super) struct InForce<V> {
     pub(super) document: Map,
     /// The merged document that the candidate contained.
     pub(super) merged: Arc<WrittenMap>,
-    /// The document of the base in it. None if nothing was read.
+    /// The base document that went into `merged`. None if nothing was read.
     pub(super) base: Option<Arc<WrittenMap>>,
     pub(super) value: V,
 }
@@ -92,7 +92,7 @@ impl<V: Clone> SharedState<V> {
         self.merged_on(&self.settings.defaults.written(), layers, base)
     }
 
-    /// The same without the defaults of untagged enums. None if there are none.
+    /// The merged document without the defaults of untagged enums. None if there are none.
     pub(super) fn merged_without_untagged(&self, layers: &Layers, base: &WrittenMap) -> Option<WrittenMap> {
         let Settings { defaults, untagged, .. } = &self.settings;
         (!untagged.is_empty()).then(|| {

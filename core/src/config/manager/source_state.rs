@@ -21,14 +21,14 @@ pub(super) struct SourceState {
     watched: i64,
     /// Incremented with each new document.
     version: u64,
-    /// Belongs to the watch on the source, and is gone when that ends.
+    /// A liveness marker: the watch on the source holds the strong reference until it ends.
     watch: Weak<()>,
-    /// That of the watch.
+    /// The staleness of the watch.
     staleness: Option<Staleness>,
     pending_load: Option<PendingLoad>,
     /// When the document was last loaded or saved.
     current_at: Option<BootTime>,
-    /// How old it was then. None unless it comes from a cache.
+    /// The age of the document at `current_at`. None unless it comes from a cache.
     age_then: Option<Duration>,
 }
 
@@ -100,7 +100,7 @@ impl SourceState {
     /// Applies a change that the watch has reported. `keeps` says whether the document is kept when it was deleted.
     pub(super) fn changed(&mut self, change: ConfigChange, keeps: bool) {
         // The change is older than what was saved or loaded since; newer ones will follow. Revisions also decrease
-        // after a restore of the store, but then they are lower than the last reported one.
+        // after a restore of the store, but then they are lower than the last one that the watch reported.
         let is_late = change.revision < self.revision && change.revision >= self.watched && self.age_then.is_none();
         self.watched = change.revision;
         if is_late {

@@ -25,7 +25,7 @@ pub struct Watch<V> {
     sources: Vec<(usize, Box<dyn SourceWatch>)>,
     /// The version of each source's document after the last report.
     versions: Vec<u64>,
-    /// Shows the engine that its sources are watched.
+    /// A liveness marker: each `SourceState` has a weak reference to it, to know whether it is still watched.
     alive: Arc<()>,
     /// The document that was offered last, and the generation that was in force then. The same document is not offered
     /// twice.

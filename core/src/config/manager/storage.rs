@@ -14,8 +14,8 @@ use crate::error::{Error, ErrorKind, Result};
 /// How long to wait before loading again if nothing is stored. A Go program saves to etcd by deleting all keys in one
 /// request and writing the new ones in the next.
 const SAVE_GRACE_PERIOD: Duration = Duration::from_secs(1);
-/// The same for an overlay. It can be shorter: if the save takes longer, the overlay is only missing until the next
-/// read, or until the watch reports it.
+/// The grace period for an overlay. It can be shorter: if the save takes longer, the overlay is only missing until the
+/// next read, or until the watch reports it.
 const OVERLAY_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How often a save is tried if other clients keep saving at the same time.
@@ -107,8 +107,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         self.stored(0, if may_be_missing { Duration::ZERO } else { SAVE_GRACE_PERIOD }).await
     }
 
-    /// Loads the document of a source. If its values are gone, waits for `grace_period` and loads it again: they may
-    /// just be rewritten. Many programs delete or truncate a file first.
+    /// Loads the document of a source. If its values are gone, waits for `grace_period` and loads it again: somebody
+    /// may be rewriting them. Many programs delete or truncate a file first.
     async fn stored(&self, source: usize, grace_period: Duration) -> Result<Option<Document>> {
         let had_values = self.has_values(source);
         let load = async || match self.settings().sources[source].load().await {

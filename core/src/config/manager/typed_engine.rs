@@ -193,7 +193,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 }
 
-/// Returns the message of the handler's panic, if there is one.
+/// Calls a handler, and returns the message of its panic, if there is one.
 fn call(handler: impl FnOnce()) -> Option<String> {
     let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
     tracing::error!("a handler of the configuration panicked; the others are still called");

@@ -22,8 +22,8 @@ pub(super) struct Typing<'a> {
 
 /// Converts a merged document.
 ///
-/// An untagged enum is a variant that has all the given values, if there is one. With the values of the default variant
-/// among them, serde would return that one, and ignore the others.
+/// For an untagged enum, prefers a variant that has all the given values. If the default variant's values were merged
+/// in, serde would choose that variant and ignore the given values.
 pub(super) fn read<T>(merged: &WrittenMap, typing: &Typing<'_>) -> Result<T, Mismatch>
 where
     T: Serialize + DeserializeOwned,

@@ -14,10 +14,10 @@ const MAX_ALIASED: usize = 400_000;
 /// How many maps with a repeated key are reported.
 const MAX_REPEATED_KEYS: usize = 10;
 
-/// What a text contains.
+/// The result of parsing a YAML text.
 pub(crate) struct Parsed {
     pub(crate) value: Written,
-    /// What is probably a mistake in the text, although it can be read.
+    /// Warnings about probable mistakes in a text that is still valid.
     pub(crate) warnings: Vec<YamlError>,
 }
 
@@ -68,6 +68,7 @@ struct Decoder<'a> {
     tree: &'a Tree<'a>,
     /// The number of aliases that lead to the current value.
     aliases: usize,
+    /// How many values aliases have added so far. A string counts once more for every 64 bytes.
     aliased: usize,
 }
 

@@ -17,8 +17,8 @@ use super::read::{Kind, MAX_NODES, Tree};
 use crate::config::change::{self, Change};
 use crate::config::value::{Map, Value};
 
-/// How often a text is edited. Once is enough, unless a change has an effect elsewhere: on the aliases of a value, or
-/// on a string at the end of the file.
+/// The maximum number of editing passes. One is enough, unless a change has an effect elsewhere: on the aliases of a
+/// value, or on a string at the end of the file.
 const MAX_PASSES: usize = 4;
 
 /// Returns the text with changes of its document. New entries are added at the end of their map. No comment is removed,
@@ -26,14 +26,14 @@ const MAX_PASSES: usize = 4;
 ///
 /// Returns None if the text cannot be changed in this way.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Option<String> {
-    // These line breaks cannot be distinguished from those that replace them for the parser.
+    // NEL and a lone CR cannot be told apart from the line feeds that replace them for the parser.
     if text.contains('\u{85}') || text.replace("\r\n", "").contains('\r') {
         return None;
     }
     let mut new = document(&Tree::read(text, MAX_NODES).ok()?)?;
     change::apply(&mut new, changes);
-    // A string may be read as longer or shorter than it was written, for example if a comment follows it. In quotes, it is
-    // not.
+    // An unquoted string may be read back longer or shorter, for example if a comment follows it. So if the first
+    // attempt fails, the second one quotes the strings.
     [true, false].into_iter().find_map(|is_free| edit(text, &new, is_free))
 }
 

@@ -10,9 +10,9 @@ use crate::config::value::{Map, Value};
 pub(super) struct Layout {
     /// How many columns the entries of a map are further to the right than the map's key.
     pub(super) step: usize,
-    /// The same for the `-` of a list. None: a list of simple values is written in brackets.
+    /// The indent of a list's `-`, relative to its key. None: a list of simple values is written in brackets.
     pub(super) list: Option<usize>,
-    /// Whether a string may be written as a block (`|`), and without quotes where the one before had none.
+    /// Whether a string may be written as a block (`|`), and without quotes where the value that it replaces had none.
     pub(super) is_free: bool,
 }
 
@@ -103,7 +103,7 @@ impl Layout {
         !items.is_empty() && (self.list.is_some() || items.iter().any(is_large))
     }
 
-    /// Writes a string on one line, in the quotes of the value `like` before it.
+    /// Writes a string on one line, with the quoting style of `like`, the text that it replaces.
     pub(super) fn text(&self, value: &str, like: &str, in_brackets: bool) -> String {
         match like.chars().next() {
             _ if !self.is_free => quoted(value),
@@ -118,7 +118,7 @@ impl Layout {
         }
     }
 
-    /// Writes a string as lines, if the one before, `like`, is a block scalar.
+    /// Writes a string as lines, if `like`, the text that it replaces, is a block scalar.
     pub(super) fn block_text(&self, value: &str, like: &str) -> Option<Lines> {
         let folded = || text::folded(value, like);
         match like.chars().next()? {
@@ -130,7 +130,7 @@ impl Layout {
     }
 }
 
-/// Puts the first entry after the `-` before it.
+/// Moves the first entry up to the line of the preceding `-`.
 fn join(out: &mut String, newline: usize, column: usize) {
     out.replace_range(newline..newline + 1 + column, " ");
 }

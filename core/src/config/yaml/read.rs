@@ -138,6 +138,7 @@ struct Reader<'a> {
     open: Vec<(usize, StructureStyle)>,
     /// The nodes by the parser's numbers of their anchors.
     anchors: HashMap<usize, usize>,
+    /// The position of each anchor in the text, by the index of its node.
     anchored: HashMap<usize, usize>,
     warnings: Vec<YamlError>,
     max_nodes: usize,
@@ -167,7 +168,7 @@ impl Reader<'_> {
                 let kind = self.scalar((&text, style), tag.as_deref(), span, as_key);
                 self.add(node(kind.map_err(|what| place.error(what))?), anchor)?;
             }
-            // It belongs to the last node.
+            // The anchor belongs to the node that was added last.
             Event::Anchor(_, name) => {
                 dialect::check_anchor(&name).map_err(|what| place.error(what))?;
                 if let Some(node) = self.nodes.last_mut() {
@@ -211,7 +212,7 @@ impl Reader<'_> {
                 let last = end.saturating_sub(1);
                 (start.min(last), last)
             }
-            // The parser finds a value that is not written before its `:`.
+            // The parser reports an omitted value at a position before its `:`.
             Event::Scalar(_, ScalarStyle::Plain, _, tag) if start == end => {
                 let colon = Some(blank_end(self.text, start)).filter(|at| self.text[*at..].starts_with(':'));
                 let start = colon.filter(|_| !self.is_key_next()).map_or(trimmed(start), |colon| colon + 1);

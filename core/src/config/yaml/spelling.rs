@@ -1,6 +1,6 @@
 //! Writes scalars as they were written before: `1.10` and not `1.1`.
 //!
-//! The writers and the editor know values only. This module corrects their output afterwards.
+//! The writers and the editor know only values, not their source text. This module corrects their output afterwards.
 
 use std::ops::Range;
 

@@ -37,13 +37,13 @@ pub(super) fn is_printable(text: &str) -> bool {
 /// Writes a string as it is, `step` columns to the right of its key. None if that is impossible.
 pub(super) fn literal(text: &str, step: usize) -> Option<Lines> {
     let (content, chomping) = chomped(text)?;
-    // The indent of the first line must be specified, if it is not the first character that is no blank.
+    // An indentation indicator is needed if the first line with content starts with whitespace.
     let indent =
         if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
     Some(Lines { header: format!("|{indent}{chomping}"), lines: content.split('\n').map(str::to_owned).collect() })
 }
 
-/// The string without its last line break, and the sign for the line breaks at its end.
+/// The string without its last line break, and the chomping indicator for its trailing line breaks.
 fn chomped(text: &str) -> Option<(&str, &'static str)> {
     let content = text.trim_end_matches('\n');
     if content.is_empty() || !is_printable(text) {
@@ -56,8 +56,8 @@ fn chomped(text: &str) -> Option<(&str, &'static str)> {
     })
 }
 
-/// Writes a string in which a line break of the file is a blank. Keeps the lines of `before`, the content of the file,
-/// that have not changed. None if that is impossible.
+/// Writes a string as a folded scalar (`>`), in which a line break is read as a space. Keeps the lines of `before`, the
+/// content of the file, that have not changed. None if that is impossible.
 pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
     let (content, chomping) = chomped(text)?;
     if content.split('\n').any(|line| line.starts_with([' ', '\t'])) {

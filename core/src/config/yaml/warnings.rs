@@ -4,7 +4,7 @@ use granit_parser::{Event, ScalarStyle, ScanError, Span, Tag};
 
 use super::YamlError;
 
-/// The tags of YAML 1.1, which have a meaning or only repeat what the value is.
+/// The standard tags of YAML 1.1, which cause no warning.
 const KNOWN_TAGS: [&str; 15] = [
     "binary",
     "bool",

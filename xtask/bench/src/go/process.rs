@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// The processor time of all its threads so far.
+/// The processor time that all threads of a process have used so far.
 #[cfg(target_os = "linux")]
 pub(super) fn cpu(id: u32) -> Result<Duration> {
     let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
@@ -28,7 +28,7 @@ pub(super) fn cpu(id: u32) -> Result<Duration> {
     anyhow::bail!("the processor time of {id}: measured on Linux only")
 }
 
-/// Its resident memory in bytes.
+/// The resident memory of a process, in bytes.
 pub(super) fn memory(id: u32) -> Result<u64> {
     let path = format!("/proc/{id}/status");
     let status = fs::read_to_string(&path).with_context(|| path.to_string())?;

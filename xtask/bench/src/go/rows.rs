@@ -81,7 +81,8 @@ pub(super) const ROWS: &[Row] = &[
     },
 ];
 
-/// A third of the rounds, because they take long. An even number, so that each side is first equally often.
+/// The number of rounds for registrations: a third of `rounds`, because they take long. It is rounded up to an even
+/// number, so that each side is first equally often.
 pub(super) fn registration_rounds(rounds: usize) -> usize {
     rounds.div_ceil(6) * 2
 }

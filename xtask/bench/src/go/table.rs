@@ -40,7 +40,7 @@ impl Line {
         let [ours, go] = self.rounds.each_ref().map(|rounds| {
             let mut rounds: Vec<_> = rounds.iter().map(|round| round[which]).collect();
             rounds.sort_unstable_by(f64::total_cmp);
-            // Of an even number, the mean of the two in the middle.
+            // The median. For an even number of rounds, this is the mean of the two middle values.
             (quantile(&rounds, 0.4999) + quantile(&rounds, 0.5001)) / 2.0
         });
         ([ours, go], ours / go)
@@ -97,7 +97,7 @@ impl Table {
         format!("{about}\n\n{:<28}{:^33}   {:^33}\n{}", "", "p50", "p99", text_line("", head, "targets"))
     }
 
-    /// An operation that was measured, and what went wrong afterwards.
+    /// Formats the lines of a measured operation, and the remarks on what went wrong afterwards.
     pub(super) fn row(&self, lines: &[Line], remarks: &[String]) -> String {
         let mut text = String::new();
         for line in lines {
@@ -110,7 +110,7 @@ impl Table {
         remarks.iter().fold(text, |text, remark| text + &self.remark(remark))
     }
 
-    /// An operation that could not be measured.
+    /// Formats the line of an operation that could not be measured.
     pub(super) fn failed(&self, row: &Row, why: &str) -> String {
         let name = row.lines.first().map_or(row.operation, |line| line.name);
         self.remark(&format!("{name}: not measured: {why}"))

@@ -17,7 +17,8 @@ use crate::platform::Platform;
 
 /// The newest nfpm that Go 1.26 builds.
 const NFPM: &str = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0";
-/// The number of the ABI, as in the library's soname, is part of the name. So two of them can be installed.
+/// The name of the runtime package. It contains the ABI version, as the soname does, so that two ABI versions can be
+/// installed side by side.
 const RUNTIME: &str = "libgocore-etcd0";
 
 /// A kind of package.
@@ -80,7 +81,8 @@ fn add_shlibs(package: &Path, scratch: &Path) -> Result<()> {
     output_of(Command::new("sh").current_dir(scratch).args(["-ec", script, "sh"]).arg(package)).map(drop)
 }
 
-/// The shared library and the licences. Everything else is for building programs.
+/// Whether a file belongs in the runtime package: the shared library and the licences. Everything else is for building
+/// programs.
 fn is_needed_to_run(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     name.starts_with("libgocore_etcd.so.") || name.contains("LICENSE")
@@ -133,7 +135,7 @@ impl Kind {
             (Part::Development, Self::Rpm) => vec![format!("{RUNTIME} = {VERSION}")],
             (Part::Program, _) => Vec::new(),
         };
-        // What rpmbuild writes into the packages of programs that use the library.
+        // The names that rpmbuild lists as requirements in the packages of programs that use the library.
         let provides = match (part, self) {
             (Part::Runtime, Self::Rpm) => vec!["libgocore_etcd.so.0()(64bit)".to_owned()],
             (Part::Development, Self::Rpm) => vec![format!("pkgconfig(gocore_etcd) = {VERSION}")],

@@ -1,5 +1,5 @@
-//! Makes the built libraries ready for users. They need no debug symbols, and from the static library only the
-//! functions of the header: other libraries written in Rust also contain Rust's standard library, and the linker
+//! Makes the built libraries ready for users. Removes debug symbols, and hides all symbols of the static library except
+//! the functions of the header: other libraries written in Rust also contain Rust's standard library, and the linker
 //! refuses a symbol that is defined twice.
 
 use std::collections::BTreeSet;
@@ -15,7 +15,8 @@ use crate::cargo::output_of;
 use crate::paths::workspace;
 use crate::zig::Zig;
 
-/// The bitcode of the objects is of no use once they are combined, and tools that look for bitcode fail on it.
+/// The sections with LLVM bitcode, which are removed. It is of no use once the objects are combined, and tools that
+/// look for bitcode fail on it.
 const BITCODE: [&str; 2] = [".llvmbc", ".llvmcmd"];
 /// Each function has sections of its own, so that the linker can leave it out. Their names, such as `.text.FUNCTION`,
 /// take 3 MB, and no linker needs them.
@@ -93,8 +94,8 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
         ["combined.o", "gocore_etcd.o", "sections", "renamed"].map(|name| dir.join(name));
     let sealed = dir.join("libgocore_etcd.a");
 
-    // Groups would be merged with those of other libraries. Unused sections stay: if they were left out here, weak
-    // symbols of the system that only they use would become ordinary ones.
+    // Dissolve section groups, which would otherwise be merged with those of other libraries. Unused sections stay: if
+    // they were left out here, weak symbols of the system that only they use would become ordinary ones.
     let mut ld = tools.run(&tools.ld);
     ld.args(["-r", "--force-group-allocation", "-o"]).arg(&combined);
     ld.args(names.lines().map(|name| format!("--undefined={name}"))).arg(archive);
@@ -107,7 +108,7 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     objcopy.arg(format!("--keep-global-symbols={}", symbols.display())).arg(format!("@{}", renamed.display()));
     objcopy.arg(&combined).arg(&object);
     output_of(&mut objcopy)?;
-    // An existing archive would be extended.
+    // Remove the old archive, because `ar` would add to it.
     drop(fs::remove_file(&sealed));
     output_of(tools.run(&tools.ar).arg("rcs").arg(&sealed).arg(&object))?;
     for left in [combined, object, map, renamed] {

@@ -59,7 +59,7 @@ fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     // maturin's output is shown only if it fails.
     eprintln!("gocore_etcd: running maturin {} ...", args[0]);
     let source = paths::workspace().join("python");
-    // The licences and the module are written to the same place for every platform.
+    // Only one build may run at a time: the licences and the module are written to the same place for every platform.
     let _lock = lock(&directory()?.join("maturin.lock"))?;
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::keyspace::Keyspace;
 
-/// The prefix of one history, with the last slash. Numbers have a fixed width, so that keys are in their order.
+/// The prefix of one history, with the last slash. Numbers have a fixed width, so that keys sort by version.
 #[derive(Clone, Debug)]
 pub(crate) struct HistoryKeys(Arc<str>);
 

@@ -14,9 +14,9 @@ use crate::kv_client::{Cmp, Compare, KeyValue, Op, Range};
 
 const DEFAULT_MAX_VERSIONS: usize = 100;
 const DEFAULT_MAX_BYTES: u64 = 8 << 20;
-/// The last change can always be undone.
+/// Two versions are always kept, so that the last change can be undone.
 const MIN_VERSIONS: usize = 2;
-/// All entries are read with one request.
+/// The upper limit, chosen so that one request can read all entries.
 const MAX_VERSIONS: usize = 1000;
 /// The last second of the year 9999, which all languages can represent.
 const MAX_TIME: u64 = 253_402_300_799;
@@ -97,7 +97,7 @@ pub(super) struct Record {
     pub(super) message: String,
     pub(super) size: u64,
     pub(super) digest: String,
-    /// Only for changes by others: the revision of their newest value, or the one at which nothing was found.
+    /// Only for changes by others: the revision of their newest value, or the revision at which no value was found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) others_revision: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,6 +116,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
+    /// Whether this version's copy has the given digest.
     pub(super) fn has(&self, digest: &str) -> bool {
         self.record.as_ref().is_some_and(|record| record.digest == digest)
     }
@@ -142,7 +143,7 @@ impl Log {
         self.entries.iter().find(|entry| entry.version == version)
     }
 
-    /// Which versions there are, for errors.
+    /// Describes the range of recorded versions, for error messages.
     pub(super) fn extent(&self) -> String {
         match (self.entries.first(), self.entries.last()) {
             (Some(first), Some(last)) => format!("the history has {} to {}", first.version, last.version),
@@ -166,8 +167,8 @@ impl Log {
         self.entries.last().map_or(1, |newest| newest.version + 1)
     }
 
-    /// Conditions that hold while nothing was recorded or forgotten since. Entries are added in order and pruned from the
-    /// oldest, so the newest one shows both.
+    /// Transaction conditions that hold if no version was added or deleted since this log was read. Entries are added
+    /// in order and pruned oldest first, so it is enough to check the newest entry and the key after it.
     pub(super) fn unchanged(&self, keys: &HistoryKeys) -> Vec<Compare> {
         let newest = match self.entries.last() {
             Some(newest) => Compare::mod_revision(keys.entry(newest.version), Cmp::Equal, newest.revision),
@@ -177,7 +178,7 @@ impl Log {
         vec![newest, Compare::absent(keys.entry(self.next_version()))]
     }
 
-    /// What a save records that replaces `before` by `after`. `own` has its time, author and message.
+    /// What to record for a save that replaces `before` with `after`. `own` has the save's time, author and message.
     pub(super) fn addition(&self, before: &Stored, after: &Leaves, own: &Record, options: HistoryOptions) -> Addition {
         let newest = self.entries.last();
         let limits = newest.and_then(|newest| newest.record.as_deref());
@@ -218,7 +219,7 @@ impl Log {
     }
 }
 
-/// Marks an entry that a save puts. It gets the revision of the save.
+/// The placeholder revision of an entry that a save puts. It is replaced by the revision of the save.
 const NEW: i64 = 0;
 
 /// What one save records: the changes by others, its own change, both or nothing.

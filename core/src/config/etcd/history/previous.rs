@@ -61,8 +61,8 @@ impl EtcdSource {
         Ok(None)
     }
 
-    /// The last other document in etcd's revisions. Skips states without any, because the Go package deletes before it
-    /// saves.
+    /// The most recent earlier document that differs from `current`, in etcd's revisions. Skips empty states, because
+    /// the Go package deletes before it saves.
     async fn in_revisions(&self, kv: &KvClient, current: &Stored) -> Result<Option<Stored>> {
         let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
         for _ in 0..MAX_SKIPPED {
@@ -79,8 +79,8 @@ impl EtcdSource {
 
     /// The revision before the last put or deletion that led to `state`. It may be compacted.
     ///
-    /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary search
-    /// finds it.
+    /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary
+    /// search finds the deletion.
     async fn before_last_write(&self, kv: &KvClient, state: &Stored) -> Result<Option<i64>> {
         let had_more =
             async |revision| match kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await {
@@ -91,7 +91,8 @@ impl EtcdSource {
         match state.leaves.values().map(|leaf| leaf.mod_revision).max() {
             Some(put) if !had_more(put).await? => return Ok(Some(put - 1)),
             Some(put) => low = put,
-            // Without any keys, the last put is unknown. Steps that double may miss a document that did not exist for long.
+            // Without any keys, the last put is unknown. Search backwards in doubling steps, which may miss a
+            // short-lived document.
             None => loop {
                 if low <= 1 {
                     return Ok(None);

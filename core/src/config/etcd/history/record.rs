@@ -1,7 +1,8 @@
 //! Saves that record a version.
 //!
-//! A copy in the request of the save would halve the size limit. So a large one is put before, in parts. If the save then
-//! fails, the parts are deleted; if even that is impossible, the next recording save deletes them.
+//! Sending the history's copy in the same request as the document would halve the maximum document size. So a large
+//! copy is put first, in parts. If the save then fails, the parts are deleted; if even that is impossible, the next
+//! recording save deletes them.
 
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex};
@@ -21,7 +22,7 @@ use crate::sync::locked;
 use crate::time::unix_seconds;
 use crate::transport::CallKind;
 
-/// The size of the parts of a copy, and of all copies that the request of a save contains.
+/// The maximum size of one part of a copy, and of all copies that are sent in the save's own transaction.
 const PART_BYTES: usize = 256 << 10;
 const MAX_MESSAGE_BYTES: usize = 1024;
 /// How often a save is tried while the history changes and the document does not.
@@ -90,7 +91,7 @@ impl Recorder {
         Ok(())
     }
 
-    /// Notes that a save was not recorded, and logs that unless the save before was not either.
+    /// Notes that a save was not recorded, and logs a warning unless the previous save was denied too.
     pub(in crate::config::etcd) fn denied(&self) {
         let why = format!(
             "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
@@ -137,7 +138,8 @@ impl EtcdSource {
         Box::pin(join(read(kv, &self.prefix, 0), self.read_log(kv))).await.0
     }
 
-    /// Stores `leaves` if `known` is still what is stored. Returns the revision, or None if it is not.
+    /// Stores `leaves` if `known` is still what is stored. Returns the new revision, or None if the stored state has
+    /// changed.
     pub(in crate::config::etcd) async fn replace(
         &self,
         kv: &KvClient,
@@ -244,8 +246,8 @@ impl EtcdSource {
         self.commit(kv, SavePlan::storing(&self.prefix, known, leaves.clone(), conditions, ops)).await
     }
 
-    /// Returns the create revision of the part, or None if the log has changed. So a late request leaves nothing behind the
-    /// save that deletes unused parts.
+    /// Puts one part of a copy. Returns its create revision, or None if the log has changed. That condition keeps a
+    /// delayed request from adding a part after a later save has deleted the unused ones.
     async fn put_part(&self, kv: &KvClient, log: &Log, key: &str, part: &[u8]) -> Result<Option<i64>> {
         let txn = self.while_unchanged(log).then(Op::put(key, part)).then(Op::Get(Range::key(key).keys_only()));
         let found = kv.commit(txn, CallKind::Write).await?.results.pop().map(OpResult::into_kvs);

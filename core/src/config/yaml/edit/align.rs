@@ -1,4 +1,4 @@
-//! Finds which items of a changed list belong together, so that comments stay beside theirs.
+//! Matches the items of an old list with those of the new one, so that comments stay with their items.
 
 use crate::config::value::{Map, Value};
 
@@ -11,7 +11,7 @@ pub(super) enum Step {
     Insert(usize),
 }
 
-/// How many pairs of items are compared. In longer lists, items with the same position belong together.
+/// How many pairs of items are compared. In longer lists, items are matched by position.
 const MAX_PAIRS: usize = 40_000;
 
 /// The cost of a removal or an insertion.
@@ -41,7 +41,7 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
             .chain((common..new.len()).map(Step::Insert))
             .collect();
     }
-    // The cost of changing the items from a position to those from another one.
+    // Edit distance: the cost of turning `old[at..]` into `new[to..]`, for each pair of positions.
     let width = new.len() + 1;
     let mut costs = vec![0; (old.len() + 1) * width];
     let mut pairs = vec![0; old.len() * new.len()];
@@ -77,7 +77,8 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
     steps
 }
 
-/// How different two items are. Changing any item is cheaper than removing it and inserting another.
+/// The cost of changing one item into another; lower for more similar items. It is always below that of a removal plus
+/// an insertion.
 fn difference(old: &Value, new: &Value) -> u32 {
     match (old, new) {
         _ if old == new => 0,
@@ -92,7 +93,7 @@ fn difference(old: &Value, new: &Value) -> u32 {
     }
 }
 
-/// Whether two maps have the same name, as far as they have one.
+/// Whether two maps have the same `name`, `id` or `key`. None if they share none of these fields.
 fn same_name(old: &Map, new: &Map) -> Option<bool> {
     ["name", "id", "key"].iter().find_map(|key| Some(old.get(*key)? == new.get(*key)?))
 }

@@ -18,17 +18,17 @@ pub(super) struct Editor<'a> {
     /// Whether the document is JSON, which has quotes everywhere.
     pub(super) is_json: bool,
     newline: &'static str,
-    /// Whether to write out what maps get from others (`<<`), because changing them was not enough.
+    /// Whether to replace merge keys (`<<`) by the entries that they merge, because earlier passes were not enough.
     separates_merged: bool,
     changes: Vec<(Range<usize>, String)>,
 }
 
 /// What happens to an entry or item.
 pub(super) enum Part<'a> {
-    /// It gets another value, or keeps its own.
+    /// The slot, its old value and its new value, which may be equal.
     Change(&'a Slot<'a>, &'a Value, &'a Value),
     Remove(&'a Slot<'a>),
-    /// With its key, if it is an entry.
+    /// A new value, with its key if it is a map entry.
     Insert(Option<&'a str>, &'a Value),
 }
 

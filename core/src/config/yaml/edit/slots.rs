@@ -95,6 +95,6 @@ pub(super) fn layout(tree: &Tree<'_>) -> Layout {
             }
         }
     }
-    // The indent of a block scalar can be specified up to nine.
+    // The indentation indicator of a block scalar is a single digit, so the step is at most 9.
     Layout { step: step.filter(|step| (1..=9).contains(step)).unwrap_or(2), list, ..Layout::DEFAULT }
 }
