@@ -4,7 +4,7 @@ mod lists;
 
 use std::sync::Arc;
 
-use self::lists::{Ambiguous, ListChange, hide_unknown_fields};
+use self::lists::{Ambiguous, ListChange, WrittenMaps, hide_unknown_fields};
 use super::change::{Change, difference, set};
 use super::letter_case::fold;
 use super::value::{Map, Value};
@@ -17,8 +17,8 @@ const COPIES_VALUES: &str = "has values from an override, a flag, the environmen
     which are never stored: change it where it is set, or write a list without these values";
 const DROPS_HIDDEN_ITEMS: &str = "is set by an override, a flag, the environment or an overlay, and writing it would \
     delete the stored items that this hides: change it where it is set, or load and save the source itself";
-const AMBIGUOUS: &str = "has stored items with fields that the program does not know, and it is not clear which changed \
-    item they belong to: change one item at a time, remove and add items in separate writes, or load and save the \
+const AMBIGUOUS: &str = "has stored fields or items that the program does not know, and it is not clear where they \
+    belong after this change: change one item at a time, remove and add items in separate writes, or load and save the \
     source itself";
 
 /// The values that a program changes. Values that it does not change stay as others have stored them.
@@ -72,6 +72,7 @@ impl Edit {
         self.leaves.iter().try_for_each(|leaf| self.check_foreign_list(leaf))?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole)) };
         let mut wanted = stored.clone();
+        let written = WrittenMaps::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
             let (place, now) = locate(stored, path, *is_new);
@@ -83,7 +84,7 @@ impl Edit {
                 }
             }
             let was_read = self.known.is_some() && find(&self.foreign, path).is_none();
-            let value = if was_read { with_unknown_fields(leaf, now) } else { Ok(value.clone()) };
+            let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
             let value = value.map_err(|Ambiguous| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &place, value.as_ref());
         }
@@ -126,38 +127,42 @@ fn refused_list(path: &[String], why: &str) -> Error {
     Error::invalid(OP, "document", format_args!("the list {:?} {why}", path.join(".")))
 }
 
-/// The value to store for a leaf that the program has read from `stored`. The items of a list keep the stored fields that
-/// the program does not know.
-fn with_unknown_fields(leaf: &LeafEdit, stored: Option<&Value>) -> Result<Option<Value>, Ambiguous> {
+/// The value to store for a leaf that the program has read from `stored`. The items of a list keep what the program
+/// has not changed as it is stored, also the fields that it does not know.
+fn with_unknown_fields(
+    leaf: &LeafEdit,
+    stored: Option<&Value>,
+    written: &WrittenMaps,
+) -> Result<Option<Value>, Ambiguous> {
     match (&leaf.change.value, stored) {
         (Some(Value::List(items)), Some(Value::List(stored))) if items != stored => {
-            merged_list(ListChange { items, before: &leaf.items_before, stored }).map(Some)
+            merged_list(ListChange { items, before: &leaf.items_before, stored }, written).map(Some)
         }
         (value, _) => Ok(value.clone()),
     }
 }
 
-fn merged_list(change: ListChange<'_>) -> Result<Value, Ambiguous> {
-    let Some(origins) = change.origins()? else { return Ok(change.items.to_vec().into()) };
+fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, Ambiguous> {
+    let Some(origins) = change.origins(written)? else { return Ok(change.items.to_vec().into()) };
     let merged = |(item, origin): (&Value, Option<usize>)| match origin {
-        Some(at) => merged_item(item, &change.before[at], &change.stored[at]),
+        Some(at) => merged_item(item, &change.before[at], &change.stored[at], written),
         None => Ok(item.clone()),
     };
     change.items.iter().zip(origins).map(merged).collect::<Result<_, _>>().map(Value::List)
 }
 
 /// Applies the difference between `before` and `item` to `stored`.
-fn merged_item(item: &Value, before: &Value, stored: &Value) -> Result<Value, Ambiguous> {
+fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMaps) -> Result<Value, Ambiguous> {
     match (item, before, stored) {
         _ if item == before => Ok(stored.clone()),
         (Value::List(items), Value::List(before), Value::List(stored)) => {
-            merged_list(ListChange { items, before, stored })
+            merged_list(ListChange { items, before, stored }, written)
         }
         (Value::Map(item), Value::Map(before), Value::Map(stored)) => {
             let mut merged = stored.clone();
             for leaf in leaf_edits(before, item) {
                 let (place, now) = locate(stored, &leaf.change.path, leaf.is_new);
-                set(&mut merged, &place, with_unknown_fields(&leaf, now)?.as_ref());
+                set(&mut merged, &place, with_unknown_fields(&leaf, now, written)?.as_ref());
             }
             Ok(merged.into())
         }

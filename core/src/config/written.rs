@@ -117,6 +117,7 @@ impl Written {
                 let (first, rest) = items.split_at_mut(start);
                 let pairs = first.iter_mut().zip(before).chain(rest.iter_mut().rev().zip(before[start..].iter().rev()));
                 pairs.for_each(|(item, before)| item.keep_texts_of(before));
+                keep_texts_of_moved_scalars(items, before);
             }
             _ => {}
         }
@@ -302,6 +303,26 @@ impl WrittenMap {
         for (key, default) in defaults {
             if let Some(value) = self.entries.get_mut(key) {
                 value.expect_string_of(default);
+            }
+        }
+    }
+}
+
+/// Gives each scalar without a text that of a scalar in `before` which has the same value and is no longer in the list.
+fn keep_texts_of_moved_scalars(items: &mut [Written], before: &[Written]) {
+    let mut unused = BTreeMap::<String, Vec<&String>>::new();
+    for old in before.iter().rev() {
+        if let Written::Scalar { value, text: Some(text) } = old {
+            unused.entry(json::write_value(value)).or_default().push(text);
+        }
+    }
+    for has_text in [true, false] {
+        for item in &mut *items {
+            if let Written::Scalar { value, text } = item
+                && text.is_some() == has_text
+                && let Some(old) = unused.get_mut(&json::write_value(value)).and_then(Vec::pop)
+            {
+                text.get_or_insert_with(|| old.clone());
             }
         }
     }

@@ -181,7 +181,7 @@ def test_unknown_fields_follow_their_items_when_all_items_change(manager, place)
     place.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
     settings = manager(Weighted([]))
     # z may be a new item, or a with another name.
-    with pytest.raises(InvalidArgumentError, match="not clear which changed item"):
+    with pytest.raises(InvalidArgumentError, match="not clear where they belong"):
         settings.update(lambda _: Weighted([Weight(host, 2) for host in "bcz"]))
     settings.update(lambda _: Weighted([Weight(host, 2) for host in "bca"]))
     assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", "A"]
@@ -230,3 +230,39 @@ def test_items_from_the_environment_are_not_stored_if_the_class_prefers_them(man
         settings.update(lambda newest: newest.hosts.append("x"))
     settings.update(lambda newest: setattr(newest, "port", 81))
     assert FileSource(place.path, "app").load().flat() == {"hosts": ["stored"], "port": 81}
+
+
+class User(pydantic.BaseModel):
+    name: str
+    password: pydantic.SecretStr = pydantic.SecretStr("hush")
+
+
+class Upstream(BaseSettings):
+    name: str = ""
+    upstream_token: str = ""
+
+
+class Gateway(pydantic.BaseModel):
+    port: int = 80
+    users: list[User] = []
+    upstreams: list[Upstream] = []
+    spare: Upstream | None = None
+
+
+def test_a_secret_in_an_item_is_saved_neither_with_the_defaults_nor_with_another_item(manager, place):
+    manager(Gateway(users=[User(name="a")])).read()
+    assert "users" not in FileSource(place.path, "app").load()
+    place.write("users: [{name: a}]")
+    manager(Gateway).update(lambda newest: newest.users.append(User(name="b", password="given")))
+    assert FileSource(place.path, "app").load()["users"] == [{"name": "a"}, {"name": "b", "password": "given"}]
+
+
+def test_what_a_nested_settings_class_takes_from_the_environment_is_not_stored(manager, place, monkeypatch):
+    monkeypatch.setenv("UPSTREAM_TOKEN", "hush")
+    place.write("upstreams: [{name: a}, {name: b}]")
+    settings = manager(Gateway)
+    settings.update(lambda newest: setattr(newest.upstreams[0], "name", "c"))
+    for change in (lambda it: it.upstreams.append(Upstream(name="d")), lambda it: setattr(it, "spare", Upstream())):
+        with pytest.raises(InvalidArgumentError, match=r"Upstream\.upstream_token has its value from the environment"):
+            settings.update(change)
+    assert FileSource(place.path, "app").load().flat() == {"upstreams": [{"name": "c"}, {"name": "b"}]}

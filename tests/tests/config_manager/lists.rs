@@ -65,3 +65,11 @@ async fn a_list_from_a_higher_layer_does_not_replace_the_stored_one() {
         assert_eq!(directory.read(), STORED);
     }
 }
+
+#[tokio::test]
+async fn scalars_that_move_stay_as_they_were_written() {
+    let directory = Directory::with("v: [1.10, 01234, NO, a]\n");
+    let manager = Manager::new("app", json!({"v": []})).path(directory.path());
+    manager.update(|_| json!({"v": ["a", false, 668, 1.1]})).await.unwrap();
+    assert_eq!(stored(&directory), yaml("v: [a, NO, 01234, 1.10]"));
+}

@@ -3,10 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::leaf_edits;
 use crate::config::json;
 use crate::config::letter_case::fold;
 use crate::config::value::Value;
 use crate::config::written::typical_item;
+
+/// The fields that identify an item, if every item has another value there. The first one that does so counts.
+const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 
 /// A changed list, and the two lists that it is compared with.
 #[derive(Clone, Copy)]
@@ -19,8 +23,19 @@ pub(super) struct ListChange<'a> {
     pub(super) stored: &'a [Value],
 }
 
-/// It is not clear which changed item is which stored one, and a stored one has fields that the program does not know.
+/// The change may lose stored fields or items that the program does not know, or attach them to another item.
 pub(super) struct Ambiguous;
+
+/// The maps at any depth of some values, as JSON.
+#[derive(Default)]
+pub(super) struct WrittenMaps(BTreeSet<String>);
+
+impl WrittenMaps {
+    pub(super) fn of<'a>(values: impl Iterator<Item = &'a Value>) -> Self {
+        let maps = values.flat_map(nodes).map(|(_, value)| value).filter(|value| value.as_map().is_some());
+        Self(maps.map(json::write_value).collect())
+    }
+}
 
 impl ListChange<'_> {
     /// For a list that the program has from another layer: whether a part of it would be stored.
@@ -42,24 +57,24 @@ impl ListChange<'_> {
     }
 
     /// For a list that the program has read from the stored one: each item to store, with the index of the item that it
-    /// was. None if no stored item has fields that the program does not know, so that the items can be stored as they are.
-    pub(super) fn origins(self) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
+    /// was. None if that is unknown and the items can be stored as they are. `written` has all maps in the program's changes.
+    pub(super) fn origins(self, written: &WrittenMaps) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
         let Self { items, before, stored } = self;
         if !self.was_read_in_order() {
-            let has_unknown = !fields(stored).is_subset(&fields(before));
+            let was_filtered = stored.iter().map(json::write_value).collect::<BTreeSet<_>>().len() > before.len();
+            let has_unknown = was_filtered || !fields(stored).is_subset(&fields(before));
             return if has_unknown && !items.is_empty() { Err(Ambiguous) } else { Ok(None) };
         }
-        let has_unknown = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
-        if !(0..stored.len()).any(has_unknown) {
+        let Matching { origins, unmatched } = Matching::of(items, before);
+        // A type that converts scalars may have sorted them too. Then it is unknown which stored one is gone.
+        if unmatched.iter().any(|gone| before[*gone].as_map().is_none() && before[*gone] != stored[*gone]) {
             return Ok(None);
         }
-        let Matching { origins, unmatched } = Matching::of(items, before);
-        // An item that is gone was removed, unless it may be one of the others.
+        let has_unknown = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
+        // An item that is gone was removed, unless it may be one of the others, or has moved to another list.
         let has_new_items = origins.contains(&None);
-        let has_twin = |gone: usize| {
-            origins.iter().flatten().any(|kept| before[*kept] == before[gone] && stored[*kept] != stored[gone])
-        };
-        if unmatched.iter().any(|gone| has_unknown(*gone) && (has_new_items || has_twin(*gone))) {
+        let has_moved = |gone: usize| written.0.contains(&json::write_value(&before[gone]));
+        if unmatched.iter().any(|gone| has_unknown(*gone) && (has_new_items || has_moved(*gone))) {
             return Err(Ambiguous);
         }
         Ok(Some(origins))
@@ -98,15 +113,34 @@ impl Matching {
             .for_each(|at| equal.entry(json::write_value(&before[*at])).or_default().push_back(*at));
         matching.match_by(|at| equal.get_mut(&json::write_value(&items[at]))?.pop_front());
 
-        let (old, new) = (identifiers(before), identifiers(items));
-        let links: BTreeSet<_> = new.iter().filter_map(|(identifier, at)| Some((*at, *old.get(identifier)?))).collect();
-        let (origin_of, successor_of) =
-            (unique(links.iter().copied()), unique(links.iter().map(|(at, origin)| (*origin, *at))));
-        matching.match_by(|at| origin_of.get(&at).copied().filter(|origin| successor_of.contains_key(origin)));
+        let key_field = KEY_FIELDS.into_iter().find(|field| {
+            unique(before.iter().enumerate().filter_map(|(at, item)| Some((scalars(item).remove(*field)?, at)))).len()
+                == before.len()
+        });
+        let identities = |items: &[Value]| -> Vec<_> { items.iter().map(|item| identity(item, key_field)).collect() };
+        let by_identity =
+            |all: &[Vec<Scalar>]| unique(all.iter().cloned().zip(0..).filter(|(identity, _)| !identity.is_empty()));
+        let (old, new) = (identities(before), identities(items));
+        let (old_at, new_at) = (by_identity(&old), by_identity(&new));
+        matching.match_by(|at| new_at.get(&new[at]).and(old_at.get(&new[at])).copied());
 
         if items.len() == before.len() {
             let is_only_change = matching.unmatched.len() == 1;
-            matching.match_by(|at| (is_only_change || strings(&items[at]) == strings(&before[at])).then_some(at));
+            let known: BTreeSet<_> = before.iter().flat_map(scalars).collect();
+            let is_changed_in_place = |at: usize| match (&before[at], &items[at]) {
+                // With several changes, a value that another item had may mean that the items have changed places.
+                (Value::Map(old), Value::Map(new)) if leaf_edits(old, new).len() == 1 => {
+                    let had = scalars(&before[at]);
+                    let is_new = |scalar: Scalar| had.get(&scalar.0) == Some(&scalar.1) || !known.contains(&scalar);
+                    is_only_change || scalars(&items[at]).into_iter().all(is_new)
+                }
+                (Value::List(_), Value::List(_)) => is_only_change,
+                _ => false,
+            };
+            // Several items may be renamed, or all may be replaced.
+            matching.match_by(|at| {
+                ((is_only_change || old[at] == new[at] || old[at].len() > 1) && is_changed_in_place(at)).then_some(at)
+            });
         }
         matching
     }
@@ -121,13 +155,13 @@ impl Matching {
 /// A path and a value as JSON.
 type Scalar = (String, String);
 
-/// The strings that only one item has, alone or all together, each with the index of that item.
-fn identifiers(items: &[Value]) -> BTreeMap<Vec<Scalar>, usize> {
-    unique(items.iter().enumerate().flat_map(|(at, item)| {
-        let strings = strings(item);
-        let single: Vec<_> = strings.iter().map(|string| vec![string.clone()]).collect();
-        single.into_iter().chain((strings.len() > 1).then_some(strings)).map(move |identifier| (identifier, at))
-    }))
+/// What an item is recognized by: its key field, or else all its strings.
+fn identity(item: &Value, key_field: Option<&str>) -> Vec<Scalar> {
+    let is_part = |(path, json): &Scalar| match key_field {
+        Some(field) => path == field,
+        None => json.starts_with('"') && json != "\"\"",
+    };
+    scalars(item).into_iter().filter(is_part).collect()
 }
 
 /// The pairs whose key occurs once.
@@ -165,11 +199,6 @@ fn scalars(item: &Value) -> BTreeMap<String, String> {
         |path: &str, value: &Value| !path.contains("[]") && !matches!(value, Value::Map(_) | Value::List(_));
     let scalars = nodes(item).into_iter().filter(|(path, value)| is_scalar(path, value));
     scalars.map(|(path, value)| (path, json::write_value(value))).collect()
-}
-
-/// Those of them that are strings, and not empty.
-fn strings(item: &Value) -> Vec<Scalar> {
-    scalars(item).into_iter().filter(|(_, json)| json.starts_with('"') && json != "\"\"").collect()
 }
 
 /// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program whose defaults

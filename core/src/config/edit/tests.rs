@@ -121,7 +121,8 @@ fn items_keep_their_unknown_fields_if_it_is_clear_which_is_which() {
     for (wanted, expected) in [
         ("[{id: a, h: r}, {id: b, h: r}]", "[{id: a, h: r, z: 1}, {id: b, h: r, z: 2}]"),
         ("[{id: c}, {id: b, h: r}, {id: a, h: p}]", "[{id: c}, {id: b, h: r, z: 2}, {id: a, h: p, z: 1}]"),
-        ("[{id: a, h: p}, {id: c, h: r}]", "[{id: a, h: p, z: 1}, {id: c, h: r, z: 2}]"),
+        ("[{id: a, h: p}, {id: c, h: q}]", "[{id: a, h: p, z: 1}, {id: c, h: q, z: 2}]"),
+        ("[{id: a, h: q}, {id: b, h: p}]", "[{id: a, h: q, z: 1}, {id: b, h: p, z: 2}]"),
         ("[{id: b, h: r}]", "[{id: b, h: r, z: 2}]"),
         ("[]", "[]"),
     ] {
@@ -129,8 +130,31 @@ fn items_keep_their_unknown_fields_if_it_is_clear_which_is_which() {
     }
     let nested = list_after("[{ports: [{p: 1, z: 1}]}]", "[{ports: [{p: 1}]}]", "[{ports: [{p: 2}, {p: 1}]}]");
     assert_eq!(nested.unwrap(), map("l: [{ports: [{p: 2}, {p: 1, z: 1}]}]"));
+    let numbered = list_after("[{id: 1, z: 1}, {id: 2, z: 2}]", "[{id: 1}, {id: 2}]", "[{id: 2, w: 5}, {id: 1, w: 6}]");
+    assert_eq!(numbered.unwrap(), map("l: [{id: 2, w: 5, z: 2}, {id: 1, w: 6, z: 1}]"));
+    let (unnamed, read) = ("[{h: p, at: x, z: 1}, {h: q, at: w, z: 2}]", "[{h: p, at: x}, {h: q, at: w}]");
+    let changed = list_after(unnamed, read, "[{h: p, at: v}, {h: q, at: v}]");
+    assert_eq!(changed.unwrap(), map("l: [{h: p, at: v, z: 1}, {h: q, at: v, z: 2}]"));
     // Without unknown fields, nothing can be lost.
     assert_eq!(list_after(before, before, "[{id: c}]").unwrap(), map("l: [{id: c}]"));
+}
+
+#[test]
+fn what_the_program_has_converted_and_not_changed_stays_as_it_is_stored() {
+    for (stored, before, wanted, expected) in [
+        ("[$KEY]", "[hush]", "[hush, c]", "[$KEY, c]"),
+        (
+            "[{id: a}, {id: b}]",
+            "[{id: a, k: hush}, {id: b, k: hush}]",
+            "[{id: c, k: hush}, {id: b, k: hush}]",
+            "[{id: c}, {id: b}]",
+        ),
+        // A set of strings in lower case.
+        ("[B, A]", "[a, b]", "[b]", "[b]"),
+        ("[a, a]", "[a]", "[a, c]", "[a, c]"),
+    ] {
+        assert_eq!(list_after(stored, before, wanted).unwrap(), map(&format!("l: {expected}")));
+    }
 }
 
 #[test]
@@ -140,6 +164,16 @@ fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
         (stored, before, "[{id: c}, {id: d}]"),
         (stored, before, "[{id: c}, {id: b}, {id: d}]"),
         (stored, before, "[{id: b}, {id: c}]"),
+        // One item replaces another, with which it may share a string.
+        ("[{id: a, h: p, z: 1}]", "[{id: a, h: p}]", "[{id: c, h: q}]"),
+        ("[{id: a, h: p, z: 1}, {id: b}]", "[{id: a, h: p}, {id: b}]", "[{id: b}, {id: c, h: p}]"),
+        // An item moves to another list.
+        (
+            "[{id: g, l: [{id: a, z: 1}]}, {id: k, l: []}]",
+            "[{id: g, l: [{id: a}]}, {id: k, l: []}]",
+            "[{id: g, l: []}, {id: k, l: [{id: a}]}]",
+        ),
+        ("[a, off]", "[a]", "[a, c]"),
         // The program's type sorts the items, filters them, or cannot distinguish them.
         (stored, "[{id: b}, {id: a}]", "[{id: b}]"),
         (stored, "[{id: a}]", "[{id: a}, {id: c}]"),
@@ -196,7 +230,7 @@ proptest! {
                 item.insert("z".into(), at.into());
             }
         }
-        if let Ok(Value::List(mut merged)) = merged_list(ListChange { items: &items, before: &before, stored: &stored }) {
+        if let Ok(Value::List(mut merged)) = merged_list(ListChange { items: &items, before: &before, stored: &stored }, &WrittenMaps::default()) {
             let unknown = |item: &mut Value| if let Value::Map(item) = item { item.remove("z")?.as_i64() } else { None };
             let kept: std::collections::BTreeSet<_> = merged.iter_mut().filter_map(unknown).collect();
             prop_assert_eq!(kept.len(), items.len().min(before.len()));

@@ -7,7 +7,7 @@ import typing
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
-from gocore_etcd._internal.config.plain import key_of
+from gocore_etcd._internal.config.plain import dumped, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -76,6 +76,13 @@ def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
             default = each.default if each.default_factory is dataclasses.MISSING else each.default_factory()
             object.__setattr__(instance, each.name, values.get(each.name, default))
     return instance, paths
+
+
+def own_values(kind: Any) -> dict[str, Any]:
+    """Return the values that a class of pydantic-settings reads from its sources, by their keys."""
+    given = _from_own_sources(kind, [field for field in fields(kind) if field.is_required])
+    values: dict[str, Any] = {} if given is None else dumped(given, exclude_unset=True)
+    return values
 
 
 def _from_own_sources(kind: Any, required: list[Field]) -> Any:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import timedelta
 from typing import Any, ClassVar, Protocol, TypeAlias
@@ -73,14 +73,7 @@ def _local(value: Any) -> Any:
     if isinstance(value, list | tuple | set | frozenset):
         # A list is one value.
         return any(map(_local, value))
-    if isinstance(value, Mapping):
-        entries = dict(value)
-    elif hasattr(type(value), "model_fields"):
-        entries = dict(iter(value))
-    elif dataclasses.is_dataclass(value):
-        entries = {field.name: getattr(value, field.name, None) for field in dataclasses.fields(value)}
-    else:
-        return False
+    entries = _entries(value)
     local = {key: below for key, entry in entries.items() if (below := _local(entry))}
     if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute others from it.
@@ -101,8 +94,27 @@ def _without_secrets(entries: Any) -> Any:
 
 def _is_secret(value: Any) -> bool:
     if isinstance(value, list | tuple | set):
-        return any(map(_is_secret, value)) or _local(value)
+        # A list is one value.
+        return any(hasattr(part, "get_secret_value") for part in parts(value)) or _local(value)
     return hasattr(value, "get_secret_value")
+
+
+def parts(value: Any) -> Iterator[Any]:
+    """Yield a value and everything inside it."""
+    yield value
+    for entry in value if isinstance(value, list | tuple | set | frozenset) else _entries(value).values():
+        yield from parts(entry)
+
+
+def _entries(value: Any) -> dict[Any, Any]:
+    """Return the entries of a mapping, a model or a dataclass. Other values have none."""
+    if isinstance(value, Mapping):
+        return dict(value)
+    if hasattr(type(value), "model_fields"):
+        return dict(iter(value))
+    if dataclasses.is_dataclass(value):
+        return {field.name: getattr(value, field.name, None) for field in dataclasses.fields(value)}
+    return {}
 
 
 def dumped(model: Any, *, secrets: bool = True, **options: Any) -> Any:

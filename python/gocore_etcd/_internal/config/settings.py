@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, without
-from gocore_etcd._internal.config.plain import dumped, public
+from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, own_values, without
+from gocore_etcd._internal.config.plain import dumped, parts, public
 from gocore_etcd._internal.config.pydantic_model import add_excluded, validated
 from gocore_etcd._internal.config.typed import Annotation
 from gocore_etcd._internal.config.written import unwrapped
@@ -68,6 +68,14 @@ class Form(Generic[T]):
         local = self._local_lists.items()
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
+    def check_written(self, settings: T, before: Document, after: Document) -> None:
+        """Raise ValueError if a write would store what a new part of the settings has taken from the environment."""
+        kinds = {type(part) for part in parts(settings) if hasattr(type(part), "settings_customise_sources")}
+        for kind in kinds - {type(settings)}:
+            for key, value in own_values(kind).items():
+                if _count(after, key, value) > _count(before, key, value):
+                    raise ValueError(f"{kind.__name__}.{key} has its value from the environment, which is never stored")
+
     def _without_required(self, settings: Settings) -> Document:
         document = Document(settings)
         return Document(without(document.nested(), self.required)) if self.required else document
@@ -96,6 +104,12 @@ class Form(Generic[T]):
         """Raise TypeError if settings have another type."""
         if not isinstance(settings, self._kind):
             raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
+
+
+def _count(document: Document, key: str, value: object) -> int:
+    """Return how many maps in a document have this entry."""
+    maps = (part for part in parts(document.nested()) if isinstance(part, dict))
+    return sum(key in each and each[key] == value for each in maps)
 
 
 def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:

@@ -40,6 +40,8 @@ class InForce(Generic[T]):
     """False for defaults that lack required values."""
     overriding_lists: Sequence[str] = ()
     """The paths of the lists that are from the environment, although the sources have others."""
+    merged: Document | None = None
+    """The merged layers that the settings were read from. None for the defaults."""
 
 
 class ManagerSteps(Generic[T]):
@@ -128,6 +130,9 @@ class ManagerSteps(Generic[T]):
             if written is not None:
                 self._validated(written, like)
             accepted = self._validated(candidate.document, like)
+            if like is not None:
+                before = self._in_force().merged
+                self._form.check_written(like, self._form.defaults if before is None else before, candidate.document)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
@@ -154,7 +159,9 @@ class ManagerSteps(Generic[T]):
         if self._validate is not None and decision(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
         converted = Document(settings)
-        return InForce(converted, settings, overriding_lists=self._form.overriding_lists(document, converted))
+        return InForce(
+            converted, settings, overriding_lists=self._form.overriding_lists(document, converted), merged=document
+        )
 
     def _in_force(self) -> InForce[T]:
         in_force: InForce[T] = self._native.get()
