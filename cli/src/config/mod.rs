@@ -292,12 +292,18 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
 
 async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> Outcome<()> {
     let document = file::read(file)?;
-    let (revision, nested) = if recursive {
-        (source.save(&document).await?, None)
+    let revision = if recursive {
+        source.save(&document).await?
     } else {
-        Editor(source).save_keeping_nested(&document).await?
+        let (revision, nested) = Editor(source).save_keeping_nested(&document).await?;
+        warn_of_kept_keys(nested.kept);
+        if let Some(key) = nested.replaced {
+            print_message(&format!(
+                "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration"
+            ));
+        }
+        revision
     };
-    warn_of_kept_keys(nested);
     print_message(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }

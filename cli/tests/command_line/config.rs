@@ -233,8 +233,15 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     );
     let import = run(&["import", "app", &file]).await;
     assert!(import.code == 0 && import.err.contains("--recursive"), "{import:?}");
+    assert!(import.err.contains("labels.k8s.io/app were changed or deleted"), "{import:?}");
     assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\nlabels:\n  a: 1\n");
     done(&run(&["diff", "app", &file]).await);
+
+    let exported = folder.path().join("exported.yaml").display().to_string();
+    done(&run(&["export", "app", &exported]).await);
+    done(&run(&["set", "app/eu", "port", "2", "--allow-nested-name"]).await);
+    let import = run(&["import", "app", &exported]).await;
+    assert!(import.err.contains("eu/port were changed or deleted"), "{import:?}");
 
     assert!(run(&["import", "app", &file, "--recursive", "--dry-run"]).await.out.contains("-eu/port: 1\n"));
     done(&run(&["import", "app", &file, "--recursive"]).await);

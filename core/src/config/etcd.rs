@@ -38,7 +38,7 @@ mod save;
 mod tracker;
 
 pub use self::config_watch::ConfigWatch;
-pub use self::edits::{Editor, Nested, Replaced};
+pub use self::edits::{Editor, Nested, NestedKeys, Replaced};
 pub use self::history::{ConfigVersion, HistoryOptions, Recorded};
 
 /// How often reading starts again because etcd compacted the revision between two pages.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::leaves::{Leaves, Stored, malformed, may_be_nested, path_of};
+use super::leaves::{Leaf, Leaves, Stored, malformed, may_be_nested, path_of};
 use super::plan;
 use super::{EtcdSource, Recorded, read};
 use crate::config::document::Document;
@@ -31,6 +31,15 @@ pub enum Nested {
     Keep,
     /// They are deleted too.
     Delete,
+}
+
+/// Examples of the keys that [`Editor::save_keeping_nested`] has found and that may belong to a nested configuration.
+#[derive(Debug, Default)]
+pub struct NestedKeys {
+    /// One that stays.
+    pub kept: Option<String>,
+    /// One that was changed or deleted.
+    pub replaced: Option<String>,
 }
 
 /// Changes a configuration in etcd, also one that cannot be loaded.
@@ -66,25 +75,30 @@ impl Editor<'_> {
         self.0.roll_back(version, None).await
     }
 
-    /// As [`EtcdSource::save`], but keeps the keys that may belong to a nested configuration. Also returns one of them.
-    pub async fn save_keeping_nested(&self, document: &Document) -> Result<(i64, Option<String>)> {
+    /// As [`EtcdSource::save`], but keeps the keys of nested configurations that `document` lacks.
+    pub async fn save_keeping_nested(&self, document: &Document) -> Result<(i64, NestedKeys)> {
         const OP: &str = "config.save";
         let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
-        let has_nested = match read(&kv, &self.0.prefix, 0).await {
-            // A user who may only write can still save.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => false,
-            stored => !nested_leaves(&stored?, document).is_empty(),
-        };
-        if !has_nested {
-            return Ok((self.0.save(document).await?, None));
-        }
         let change = |stored: &Stored| {
             let (mut leaves, nested) = (plan::leaves(&flat, &stored.leaves), nested_leaves(stored, document));
-            let example = nested.keys().next().map(|key| printable(key));
+            let kept = nested.keys().next().map(|key| printable(key));
             leaves.extend(nested);
-            Ok((leaves, example))
+            let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
+                may_be_nested(key, old)
+                    && leaves.get(*key).is_none_or(|new| starts_with_name(key) && new.text != old.text)
+            };
+            let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
+            Ok((leaves, NestedKeys { kept, replaced }))
         };
-        self.0.modify(&kv, "save", change).await
+        let nested = match read(&kv, &self.0.prefix, 0).await {
+            // A user who may only write can still save.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => NestedKeys::default(),
+            stored => change(&stored?)?.1,
+        };
+        match nested.kept {
+            None => Ok((self.0.save(document).await?, nested)),
+            Some(_) => self.0.modify(&kv, "save", change).await,
+        }
     }
 
     /// What the last save has recorded.
@@ -182,16 +196,22 @@ impl Editor<'_> {
     }
 }
 
-/// The stored keys that `document` lacks and that may belong to a nested configuration. A key such as `labels.k8s.io/app`
-/// is not one of them if the document has `labels`.
+/// The stored keys that `document` lacks and that look like those of a nested configuration.
 fn nested_leaves(stored: &Stored, document: &Document) -> Leaves {
     let own = document.flat();
-    let is_own = |path: String| {
-        let section = path.split_once('.').map(|(section, _)| section).filter(|section| !section.contains('/'));
-        own.contains_key(&path) || section.is_some_and(|section| document.get(section).is_some())
-    };
-    let nested = stored.leaves.iter().filter(|(key, leaf)| may_be_nested(key, leaf) && !is_own(path_of(key)));
-    nested.map(|(key, leaf)| (key.clone(), leaf.clone())).collect()
+    let is_nested =
+        |key: &[u8], leaf: &Leaf| may_be_nested(key, leaf) && starts_with_name(key) && !own.contains_key(&path_of(key));
+    stored
+        .leaves
+        .iter()
+        .filter(|(key, leaf)| is_nested(key, leaf))
+        .map(|(key, leaf)| (key.clone(), leaf.clone()))
+        .collect()
+}
+
+/// True for `eu/port`. A key such as `labels.k8s.io/app` is more likely an entry of a map.
+fn starts_with_name(key: &[u8]) -> bool {
+    key.iter().find(|byte| b"./".contains(byte)) == Some(&b'/')
 }
 
 fn malformed_lines(stored: &Stored) -> String {
