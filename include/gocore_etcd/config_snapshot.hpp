@@ -57,8 +57,12 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
         size_t len = 0;
         gocore_etcd_config_snapshot_get_len(snapshot, path.c_str(), &len, Slot(failure));
         T items;
-        for (size_t n = 0; n < len && !failure; ++n)
-            items.push_back(value_at<typename T::value_type>(snapshot, path + "." + std::to_string(n), failure));
+        for (size_t n = 0; n < len && !failure; ++n) {
+            const std::string item = path + "." + std::to_string(n);
+            items.push_back(value_at<typename T::value_type>(snapshot, item, failure));
+            if (failure.status() == GOCORE_ETCD_STATUS_NOT_FOUND)
+                failure = Error(GOCORE_ETCD_STATUS_MALFORMED, "config.get: malformed: the item is null key=" + item);
+        }
         return failure ? T() : items;
     } else {
         static_assert(std::is_same_v<T, std::string>, "ConfigSnapshot::get lists the types that settings can have");

@@ -37,7 +37,7 @@ pub struct CustomSourceOptions {
     pub timeout: Duration,
     /// How often a watch loads the document again. Zero: only after a notification or a failure.
     pub poll_interval: Duration,
-    /// A source whose changes make a watch load the document again.
+    /// The source whose document the program converts. Its changes make a watch load the document again.
     pub trigger: Option<Arc<dyn Source>>,
 }
 
@@ -139,6 +139,10 @@ impl CustomSource {
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
         };
+        let answer = match (answer, &self.0.options.trigger) {
+            (Ok(document), Some(trigger)) if !saves => Ok(with_texts_of(document, trigger.as_ref()).await),
+            (answer, _) => answer,
+        };
         // The manager would take a revision for the promise of conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
             let maybe_applied = saves && error.is_retryable();
@@ -151,6 +155,16 @@ impl CustomSource {
         self.0.uses.fetch_add(1, Ordering::Relaxed);
         answer
     }
+}
+
+/// A program that converts the document of `original` passes on plain values, such as 668 for `01234`. This restores how
+/// the unchanged ones were written.
+async fn with_texts_of(document: Document, original: &dyn Source) -> Document {
+    // The program may be able to read what `original` cannot, such as an encrypted file.
+    let Ok(original) = original.load().await else { return document };
+    let mut written = (*document.written()).clone();
+    written.keep_texts_of(&original.written());
+    Document::from_written(written).with_warnings(document.warnings().to_vec())
 }
 
 impl Source for CustomSource {

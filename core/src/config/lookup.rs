@@ -6,7 +6,7 @@ use super::de::Node;
 use super::document::Document;
 use super::letter_case::fold;
 use super::value::Value;
-use super::written::Written;
+use super::written::{Written, WrittenMap};
 use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
@@ -16,9 +16,8 @@ const OP: &str = "config.get";
 ///
 /// # Errors
 /// NotFound if there is no such value, or if it is null.
-pub fn value_at<'a>(document: &'a Document, path: &str) -> Result<&'a Value> {
-    let found = in_map(document.nested(), path).filter(|value| !value.is_null());
-    found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
+pub fn value_at(document: &Document, path: &str) -> Result<Value> {
+    written_at(&document.written(), path).map(Written::value)
 }
 
 /// The same value, converted by the rules of [`Document::to`].
@@ -26,12 +25,17 @@ pub fn value_at<'a>(document: &'a Document, path: &str) -> Result<&'a Value> {
 /// # Errors
 /// Those of [`value_at`]. Malformed if the value does not fit the type; the error does not contain the value.
 pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<T> {
-    let written = Written::from(value_at(document, path)?);
+    let root = document.written();
     let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
-    T::deserialize(Node::from(&written)).map_err(|error| malformed(error.to_string()))
+    T::deserialize(Node::from(written_at(&root, path)?)).map_err(|error| malformed(error.to_string()))
 }
 
-fn in_map<'a>(map: &'a super::value::Map, path: &str) -> Option<&'a Value> {
+fn written_at<'a>(root: &'a WrittenMap, path: &str) -> Result<&'a Written> {
+    let found = in_map(root, path).filter(|value| !matches!(value, Written::Scalar { value: Value::Null, .. }));
+    found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
+}
+
+fn in_map<'a>(WrittenMap { entries: map, .. }: &'a WrittenMap, path: &str) -> Option<&'a Written> {
     // Names may contain dots, so the name may end at each of them.
     let splits = path.match_indices('.').map(|(at, _)| (&path[..at], Some(&path[at + 1..])));
     [(path, None)].into_iter().chain(splits).find_map(|(name, rest)| {
@@ -43,11 +47,12 @@ fn in_map<'a>(map: &'a super::value::Map, path: &str) -> Option<&'a Value> {
     })
 }
 
-fn below<'a>(value: &'a Value, path: Option<&str>) -> Option<&'a Value> {
+fn below<'a>(value: &'a Written, path: Option<&str>) -> Option<&'a Written> {
     match (value, path) {
+        (Written::Map(map), _) if map.is_cleared => None,
         (_, None) => Some(value),
-        (Value::Map(map), Some(path)) => in_map(map, path),
-        (Value::List(items), Some(path)) => {
+        (Written::Map(map), Some(path)) => in_map(map, path),
+        (Written::List(items), Some(path)) => {
             let (index, rest) = path.split_once('.').map_or((path, None), |(index, rest)| (index, Some(rest)));
             below(items.get(index.parse::<usize>().ok()?)?, rest)
         }

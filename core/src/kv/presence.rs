@@ -10,6 +10,8 @@ use crate::transport::CallKind;
 use crate::watch::{Change, Update};
 
 const WAIT_FOR: &str = "kv.wait_for";
+/// A timeout this short would usually pass before the first read has found a key that exists.
+const SINGLE_READ: Duration = Duration::from_millis(1);
 
 impl Kv {
     /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key
@@ -34,7 +36,7 @@ impl Kv {
 
     /// Returns a key as soon as it exists: at once, or when it is written. It keeps waiting while etcd is unavailable.
     ///
-    /// `timeout`: [`Duration::MAX`] means no timeout, and zero a single read.
+    /// `timeout`: [`Duration::MAX`] means no timeout. Up to 1 ms, the call is a single read.
     ///
     /// 1 request and a watch; no proposal.
     ///
@@ -47,7 +49,7 @@ impl Kv {
         let key = key.into();
         check_key(WAIT_FOR, &key)?;
         self.client.check_open(WAIT_FOR)?;
-        let (found, cause) = if timeout.is_zero() {
+        let (found, cause) = if timeout <= SINGLE_READ {
             (self.get(key.clone()).await.transpose(), None)
         } else {
             let found = Deadline::after(timeout).limit(Box::pin(self.first_value(&key))).await.ok();

@@ -9,7 +9,7 @@ import weakref
 
 import pytest
 
-from gocore_etcd import FileSource, MalformedError, ReadOnlyError, UnavailableError, aio, config
+from gocore_etcd import DeadlineExceededError, FileSource, MalformedError, ReadOnlyError, UnavailableError, aio, config
 from gocore_etcd.aio import config as aio_config
 
 
@@ -177,3 +177,29 @@ def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(place):
     assert FileSource(place.path, "app").load().flat() == {"word": "terces"}
     update(Encrypted(place.path, "app"))
     assert FileSource(place.path, "app").load().flat() == {"word": "terces", "a": 1}
+
+
+def test_values_that_a_subclass_of_a_file_source_passes_on_stay_as_they_were_written(place):
+    class Decrypted(FileSource):
+        def load(self, **options):
+            return super().load(**options).nested() | {"word": "plain"}
+
+    place.write("{word: x, zip: 01234, version: 1.10}")
+    settings = config.Manager("app", {"word": "", "zip": "", "version": ""}, source=Decrypted(place.path, "app"))
+    assert settings.read() == {"word": "plain", "zip": "01234", "version": "1.10"}
+
+
+def test_an_overlay_whose_first_load_hangs_shows_in_the_age(place, until):
+    released = threading.Event()
+
+    class Hanging(config.CustomSource):
+        def load(self):
+            released.wait(60)
+
+    place.write("a: 1")
+    settings = config.Manager("app", {"a": 0}, path=place.path, overlays=[Hanging()])
+    with pytest.raises(DeadlineExceededError):
+        settings.start_watch(timeout=1)
+    until(settings.age)
+    released.set()
+    settings.stop_watch()

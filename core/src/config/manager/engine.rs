@@ -19,6 +19,7 @@ use super::storage::MissingBase;
 use crate::config::document::Document;
 use crate::config::edit::{Edit, blind_leaf_edits, leaf_edits, own, without};
 use crate::config::flatten::check;
+use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
@@ -44,9 +45,11 @@ impl<V> Given<V> {
         &self.0.value
     }
 
-    /// The same as a document.
+    /// The same as a document, which knows how its values were written.
     pub fn document(&self) -> Document {
-        Document::new(self.0.document.clone())
+        let mut written = WrittenMap::from(&self.0.document);
+        written.keep_texts_of(&self.0.merged);
+        Document::from_written(written)
     }
 }
 

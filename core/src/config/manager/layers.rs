@@ -206,7 +206,8 @@ impl Layers {
     /// None if the base was never read.
     pub(super) fn age(&self) -> Option<Duration> {
         let base = self.sources.first().and_then(SourceState::age)?;
-        let overlays = self.sources.iter().skip(1).filter_map(SourceState::age);
+        let overlays =
+            self.sources.iter().skip(1).filter_map(|overlay| overlay.age().or_else(|| overlay.overdue_for()));
         let last_accepted = self.last_accepted.map(|(read_at, age)| read_at.elapsed() + age);
         overlays.chain(self.problems.ages()).chain(last_accepted).max().into_iter().chain([base]).max()
     }

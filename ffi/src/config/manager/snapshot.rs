@@ -58,7 +58,9 @@ pub extern "C" fn gocore_etcd_config_snapshot_parse(
     let op = "config.snapshot";
     enter_unshared(op, err, || {
         let out = Out::new(op, "snapshot", snapshot)?;
-        out.give(gocore_etcd_config_snapshot(document(op, "json", json)?));
+        // Converted once here, and not by each getter.
+        let written = document(op, "json", json)?.written();
+        out.give(gocore_etcd_config_snapshot(Document::from_written((*written).clone())));
         Ok(OK)
     })
 }

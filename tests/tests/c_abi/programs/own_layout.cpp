@@ -68,6 +68,8 @@ static void created_and_awaited(const etcd::Client &client)
     CHECK(kv.put_if_absent("/own/ready", "first") == awaited.nth(0));
     kv.put_if_absent_async("/own/ready", "second", {}, [&](int64_t at, const etcd::Error &error) { created.add(error ? -1 : at); });
     CHECK(created.nth(0) == 0 && kv.wait_for("/own/ready").value == "first");
+    for (int n = 0; n < 20; n++)
+        CHECK(kv.wait_for("/own/ready", std::chrono::steady_clock::now() - 1s).value == "first");
     etcd::CancelToken cancel;
     cancel.cancel();
     CHECK(thrown_by([&] { return kv.wait_for("/own/never", {}, &cancel); }) == GOCORE_ETCD_STATUS_CANCELLED);

@@ -58,9 +58,23 @@ static void values_are_read_by_path_and_type()
     CHECK(contains(error.what(), "server.max_conns") && !contains(error.what(), "70000"));
     CHECK(thrown_by([&] { settings.get<unsigned>("low"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<std::optional<int>>("ratio"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    const auto with_null = etcd::ConfigSnapshot::parse(R"({"v": [1, null]})");
+    CHECK(thrown_by([&] { with_null.get<std::optional<std::vector<int>>>("v"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<etcd::Milliseconds>("port"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<std::vector<int>>("org.app.hosts"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<int>("org.app.hosts.2"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+}
+
+static void strings_without_a_default_are_read_as_they_were_written()
+{
+    etcd::ConfigManagerSettings settings;
+    settings.defaults = R"({"pins": []})";
+    settings.save_defaults = false;
+    const auto manager = etcd::ConfigManager::create(settings);
+    const char *argv[] = {"app", "--pins", "[0123, 1.10, NO]"};
+    manager.parse_args(3, argv, {});
+    manager.read();
+    CHECK(manager.snapshot().get<Strings>("pins") == Strings({"0123", "1.10", "NO"}));
 }
 
 static void flags_override_and_are_not_stored()
@@ -128,6 +142,7 @@ static void an_exception_in_a_change_handler_is_an_error()
 int main(int, char **argv)
 {
     values_are_read_by_path_and_type();
+    strings_without_a_default_are_read_as_they_were_written();
     flags_override_and_are_not_stored();
     a_custom_source_is_followed_through_an_outage_and_destroyed();
     only_load_is_required();
