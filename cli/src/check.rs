@@ -52,7 +52,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> Outcome<ExitCode
     report.error = result.as_ref().err().map(|failure| failure.why.clone());
     if output.json {
         json(&report)?;
-    } else if result.is_ok() {
+    } else if report.endpoints.iter().any(|endpoint| endpoint.latency_ms.is_some()) {
         show(&report, output)?;
     }
     if report.endpoints.iter().all(|endpoint| endpoint.latency_ms.is_none()) {
@@ -101,7 +101,7 @@ fn show(report: &Report, output: Output) -> Outcome<()> {
         let problems = if it.problems.is_empty() { "none".to_owned() } else { it.problems.join("; ") };
         [it.endpoint.clone(), it.version.clone().unwrap_or_default(), latency, leader.to_owned(), clock, problems]
     })?;
-    let Report { prefix, denied, .. } = report;
+    let Report { prefix, denied, error: None, .. } = report else { return Ok(()) };
     let permissions = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
     output.event(&(), |()| format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned())
 }

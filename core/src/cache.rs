@@ -232,13 +232,13 @@ impl CachedRange {
         handle.writer().confirm(at);
     }
 
-    /// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it.
+    /// What a manager has accepted last. None once etcd has answered, unless `after_a_response` allows it.
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn last_accepted(&self, after_an_response: bool) -> Option<Cached> {
+    pub(crate) async fn last_accepted(&self, after_a_response: bool) -> Option<Cached> {
         let handle = self.0.clone()?;
-        let read = tokio::task::spawn_blocking(move || fallback::last_accepted(&handle, after_an_response)).await;
+        let read = tokio::task::spawn_blocking(move || fallback::last_accepted(&handle, after_a_response)).await;
         let read = read.unwrap_or_else(|error| Err(error.to_string()));
         read.inspect_err(|why| tracing::warn!(why, "the last accepted configuration cannot be used")).ok()?
     }

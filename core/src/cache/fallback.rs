@@ -143,12 +143,12 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// What a manager has accepted last. None once etcd has answered, unless `after_an_response` allows it. Blocks on disk
+/// What a manager has accepted last. None once etcd has answered, unless `after_a_response` allows it. Blocks on disk
 /// I/O.
-pub(super) fn last_accepted(handle: &Handle, after_an_response: bool) -> Result<Option<Cached>, String> {
+pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         Newest::Nothing => handle.directory.is_lazy,
-        Newest::Answer { .. } => after_an_response,
+        Newest::Answer { .. } => after_a_response,
         Newest::Withheld => false,
     };
     let writer = &handle.range.accepted;

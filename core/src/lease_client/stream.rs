@@ -16,7 +16,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::FutureExt;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 
 use super::renewals::{Renewals, WINDOW};
@@ -294,15 +295,18 @@ fn give_up(stream: &KeepAlive) -> Error {
 /// Returns when etcd has answered a read that is sent after a delay. The delay grows with `failures`, in case only
 /// renewals are slow.
 async fn later_read_answered(transport: Transport, failures: u32) {
-    // One read or two: with the same number of requests between two streams, a proxy that uses round robin could pass
-    // every stream to the same member.
-    let mut reads = fastrand::u8(1..=2);
     tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
-    while reads > 0 {
-        match Box::pin(transport.is_answering(Deadline::after(OPEN_TIMEOUT))).await {
-            true => reads -= 1,
-            false => tokio::time::sleep(OPEN_TIMEOUT).await,
+    loop {
+        // A proxy that uses round robin may pass one read to the frozen member too, so several are sent at once. With the
+        // same number of requests between two streams, it could pass every stream to the same member.
+        let mut reads: FuturesUnordered<_> =
+            (0..fastrand::u8(2..=3)).map(|_| Box::pin(transport.is_answering(Deadline::after(OPEN_TIMEOUT)))).collect();
+        while let Some(is_answered) = reads.next().await {
+            if is_answered {
+                return;
+            }
         }
+        tokio::time::sleep(OPEN_TIMEOUT).await;
     }
 }
 

@@ -23,7 +23,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::tasks::Tasks;
 use crate::time::{Backoff, Deadline};
-use crate::wire::RangeRequest;
+use crate::wire::{MemberListRequest, RangeRequest};
 
 const OP: &str = "client.connect";
 
@@ -140,6 +140,16 @@ impl Transport {
     /// Safe.
     pub(crate) async fn is_answering(&self, deadline: Deadline) -> bool {
         self.read_probe_key(deadline).await.is_ok()
+    }
+
+    /// Whether etcd's gRPC proxy responds. It answers a request for the members itself, without naming a cluster.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn is_grpc_proxy(&self, deadline: Deadline) -> bool {
+        let call = Call { op: OP, key: &[], deadline, kind: CallKind::Read, sent: None };
+        let list = self.call(call, &MemberListRequest { linearizable: false }).await;
+        list.is_ok_and(|list| list.header.is_none_or(|header| header.cluster_id == 0))
     }
 
     async fn read_probe_key(&self, deadline: Deadline) -> Result<()> {

@@ -167,7 +167,7 @@ impl Task {
         ids.sent(first.id());
         let (first_start, first) = (first.start_revision(), first.request());
         let Ok(opened) = limit.limit(self.transport.watch(first)).await else {
-            self.check_unanswered(&mut requests, &mut ids).await?;
+            self.check_unanswered(&mut requests, &mut ids, false).await?;
             return Err(failed("no answer to a new watch stream"));
         };
         let WatchStream { requests: sender, mut responses, placement } = opened?;
@@ -178,6 +178,7 @@ impl Task {
         let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.
         let mut later: VecDeque<(BootTime, i64)> = VecDeque::new();
+        let mut has_responded = false;
 
         loop {
             let overdue = requests.overdue(&self.watches);
@@ -203,6 +204,7 @@ impl Task {
                     let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
                     let (now, revision) = (BootTime::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().activity().stream_answered(now);
+                    has_responded = true;
                     if heartbeat.answered(revision, response.created && response.canceled, now) {
                         continue;
                     }
@@ -232,7 +234,10 @@ impl Task {
                     let refused = later.pop_front().and_then(|(_, id)| self.watches.remove(&id));
                     refused.iter().for_each(|watch| watch.invalidated(Cause::Refused));
                 }
-                () = overdue.passed() => self.check_unanswered(&mut requests, &mut ids).await?,
+                () = overdue.passed() => {
+                    let checked = self.check_unanswered(&mut requests, &mut ids, has_responded).await;
+                    checked.inspect_err(|_| if !has_responded { placement.suspect() })?;
+                }
                 () = &mut tick => {
                     let now = BootTime::now();
                     if self.watches.is_empty() || responses.is_receiving() {
@@ -276,10 +281,20 @@ impl Task {
     ///
     /// # Errors
     /// `Unavailable` if etcd does not answer the read either. The watches then resume on another stream.
-    async fn check_unanswered(&mut self, requests: &mut Requests, ids: &mut WatchIds) -> Result<()> {
+    async fn check_unanswered(
+        &mut self,
+        requests: &mut Requests,
+        ids: &mut WatchIds,
+        has_responded: bool,
+    ) -> Result<()> {
         // If etcd is unavailable, it may recover during the read. A snapshot for each watch would only add to its load
         // then.
-        if self.transport.is_unreachable() || !self.transport.is_answering(Deadline::after(CHECK_TIMEOUT)).await {
+        let (transport, deadline) = (&self.transport, Deadline::after(CHECK_TIMEOUT));
+        let is_dropped = !transport.is_unreachable()
+            && transport.is_answering(deadline).await
+            // A load balancer may have passed a stream without any response to a frozen member, and the read to another.
+            && (has_responded || transport.is_grpc_proxy(deadline).await);
+        if !is_dropped {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
         let mut count = 0;
