@@ -146,15 +146,17 @@ async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_co
     let voter = Server::plain().await;
     let learner = voter.add_learner().await;
     let (mut balancers, mut holders) = (Vec::new(), Vec::new());
+    // All before the first client, because installing a balancer blocks the runtime that renews the leases.
     for setup in Setup::ALL {
-        let balancer = match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
-            Ok(balancer) => balancer,
+        match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
+            Ok(balancer) => balancers.push((setup, balancer)),
             Err(why) => return not_run(WHAT, &format!("{why:#}")),
-        };
+        }
+    }
+    for (setup, balancer) in &balancers {
         for number in 0..9 {
             holders.push(Holder::start(format!("{setup:?}-{number}"), ClientConfig::new([balancer.endpoint()])).await);
         }
-        balancers.push(balancer);
     }
     assert_unharmed(&mut holders, &voter, "a learner").await;
 }

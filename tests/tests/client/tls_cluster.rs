@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::fixtures::{SOON, connected};
 
 /// Much shorter than the test waits.
-const TTL: Duration = Duration::from_secs(8);
+const TTL: Duration = Duration::from_secs(15);
 
 /// Waits until a member serves at least `watches` watches, and returns it.
 async fn serves(cluster: &Cluster, watches: u64) -> usize {
