@@ -301,6 +301,7 @@ impl Registration {
 
     /// [`Registration::pause`] or [`Registration::resume`] in two steps: the desired state changes before it returns;
     /// the future waits until etcd has it.
+    #[cfg(feature = "bridge")]
     pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
         self.0.pausing(is_paused)
     }
