@@ -61,14 +61,12 @@ impl ListChange<'_> {
     pub(super) fn origins(self, written: &WrittenMaps) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
         let Self { items, before, stored } = self;
         if !self.was_read_in_order() {
-            let was_filtered = stored.iter().map(json::write_value).collect::<BTreeSet<_>>().len() > before.len();
-            let has_unknown = was_filtered || !fields(stored).is_subset(&fields(before));
-            return if has_unknown && !items.is_empty() { Err(Ambiguous) } else { Ok(None) };
+            return self.without_origins();
         }
         let Matching { origins, unmatched } = Matching::of(items, before);
         // A type that converts scalars may have sorted them too. Then it is unknown which stored one is gone.
         if unmatched.iter().any(|gone| before[*gone].as_map().is_none() && before[*gone] != stored[*gone]) {
-            return Ok(None);
+            return self.without_origins();
         }
         let has_unknown = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
         // An item that is gone was removed, unless it may be one of the others, or has moved to another list.
@@ -78,6 +76,15 @@ impl ListChange<'_> {
             return Err(Ambiguous);
         }
         Ok(Some(origins))
+    }
+
+    /// The result of [`ListChange::origins`] if it is unknown which stored item each one was. The items may then replace
+    /// the stored ones only if the program has seen all of those, with all their fields.
+    fn without_origins(self) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
+        let Self { items, before, stored } = self;
+        let was_filtered = stored.iter().map(json::write_value).collect::<BTreeSet<_>>().len() > before.len();
+        let has_unknown = was_filtered || !fields(stored).is_subset(&fields(before));
+        if has_unknown && !items.is_empty() { Err(Ambiguous) } else { Ok(None) }
     }
 
     /// False if the program's type has sorted or filtered the items, as a set does.
@@ -137,7 +144,7 @@ impl Matching {
                 (Value::List(_), Value::List(_)) => is_only_change,
                 _ => false,
             };
-            // Several items may be renamed, or all may be replaced.
+            // If the only identifying value of several items changes, they may be renamed or replaced, so none matches.
             matching.match_by(|at| {
                 ((is_only_change || old[at] == new[at] || old[at].len() > 1) && is_changed_in_place(at)).then_some(at)
             });

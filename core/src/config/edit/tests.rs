@@ -174,6 +174,8 @@ fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
             "[{id: g, l: []}, {id: k, l: [{id: a}]}]",
         ),
         ("[a, off]", "[a]", "[a, c]"),
+        // A converted string is removed beside an item with an unknown field.
+        ("[A, {id: b, z: 1}]", "[a, {id: b}]", "[{id: b}]"),
         // The program's type sorts the items, filters them, or cannot distinguish them.
         (stored, "[{id: b}, {id: a}]", "[{id: b}]"),
         (stored, "[{id: a}]", "[{id: a}, {id: c}]"),
