@@ -132,16 +132,15 @@ impl CustomSource {
         let (reply, replied) = oneshot::channel();
         let asking = async {
             self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
-            replied.await.ok()
+            Some(match (replied.await.ok()?, &self.0.options.trigger) {
+                (Ok(document), Some(trigger)) if !saves => Ok(with_texts_of(document, trigger.as_ref()).await),
+                (answer, _) => answer,
+            })
         };
         let answer = match Deadline::after(self.0.options.timeout).limit(asking).await {
             Ok(Some(answer)) => answer,
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
-        };
-        let answer = match (answer, &self.0.options.trigger) {
-            (Ok(document), Some(trigger)) if !saves => Ok(with_texts_of(document, trigger.as_ref()).await),
-            (answer, _) => answer,
         };
         // The manager would take a revision for the promise of conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
