@@ -8,7 +8,8 @@
 //!
 //! Each creation has a timeout. If etcd answers other requests, but not the creation of a watch, the watch reads a
 //! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the response if etcd
-//! refuses a watch, for example because the token that the proxy uses has expired.
+//! refuses a watch, for example because the token that the proxy uses has expired. Elsewhere, a stream that has had no
+//! response at all is replaced instead, because a load balancer may have passed it to a frozen member.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::pin;
@@ -280,7 +281,8 @@ impl Task {
     /// Called when a creation is overdue. If etcd answers a read, abandons the watches whose creation is overdue.
     ///
     /// # Errors
-    /// `Unavailable` if etcd does not answer the read either. The watches then resume on another stream.
+    /// `Unavailable` if etcd does not answer the read either, or if the stream has had no response and does not
+    /// reach the gRPC proxy. The watches then resume on another stream.
     async fn check_unanswered(
         &mut self,
         requests: &mut Requests,
