@@ -1,7 +1,8 @@
 //! Command-line flags for the fields of a configuration.
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::config::FlagOptions;
+use gocore_etcd_core::config::{FlagOptions, Manager};
+use serde_json::json;
 
 use crate::fixtures::{Directory, manager, settings};
 
@@ -29,4 +30,17 @@ async fn a_value_that_the_type_or_the_validator_refuses_names_its_flag() {
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
         assert!(error.to_string().contains("because of the flag --server.port key="), "{error}");
     }
+}
+
+#[test]
+fn with_strict_defaults_a_wrong_duration_names_its_flag() {
+    let parse = |strict, value| {
+        let manager = Manager::new("app", json!({"wait": "5s"})).strict(strict);
+        manager.parse_args(["--wait", value], &FlagOptions::new()).map(drop)
+    };
+    for value in ["5", "soon"] {
+        assert!(parse(true, value).expect_err("not a duration").to_string().contains("--wait: "), "{value}");
+        parse(false, value).expect("it may be any string");
+    }
+    parse(true, "1m30s").expect("a duration");
 }

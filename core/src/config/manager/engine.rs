@@ -82,7 +82,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Errors
     /// InvalidArgument if `options` name a path that does not exist.
     pub fn flags(&self, options: &FlagOptions) -> Result<Vec<Flag>> {
-        let flags = flags::all(&self.settings().fields, &self.settings().required, options)?;
+        let mut flags = flags::all(&self.settings().fields, &self.settings().required, options)?;
+        if self.settings().strict {
+            flags.iter_mut().for_each(Flag::make_strict);
+        }
         self.0.layers().flags();
         Ok(flags)
     }

@@ -65,6 +65,8 @@ pub struct Flag {
     /// Its description and its default.
     pub help: String,
     default: Value,
+    /// Whether a value is refused unless it is a duration.
+    needs_duration: bool,
 }
 
 /// The name of the flag of the value at a path.
@@ -116,6 +118,7 @@ fn collect(fields: &Map, path: &mut Vec<String>, flags: &mut Vec<Flag>) {
                 placeholder: placeholder(default),
                 help: String::new(),
                 default: default.clone(),
+                needs_duration: false,
             }),
         }
         path.pop();
@@ -158,11 +161,19 @@ fn may_contain_secret(value: &Value) -> bool {
 }
 
 impl Flag {
+    /// For a program whose defaults count as its type: if the default is a duration as Go writes it, values must be too.
+    pub(super) fn make_strict(&mut self) {
+        self.needs_duration = self.default.as_str().is_some_and(|it| is_duration(it) && parse_duration(it).is_some());
+    }
+
     /// Converts what the user has typed to the type of the default.
     ///
     /// # Errors
     /// InvalidArgument, with the name of the flag and without the value.
     pub(super) fn value(&self, text: &str) -> Result<Written> {
+        if self.needs_duration && parse_duration(text).is_none() {
+            return Err(self.refused("must be a duration with a unit, such as 30s or 1h30m"));
+        }
         parse(text, &self.default).map_err(|why| self.refused(why))
     }
 
