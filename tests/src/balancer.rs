@@ -28,13 +28,26 @@ const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// # Panics
 /// If the address is in use.
 pub async fn round_robin(address: SocketAddr, members: Vec<SocketAddr>) -> (SocketAddr, JoinSet<()>) {
+    let mut members = members.into_iter().cycle();
+    balance(address, move || members.next().expect("a member")).await
+}
+
+/// As [`round_robin`], but `choose` returns the member for each new connection.
+///
+/// # Panics
+/// If the address is in use.
+pub async fn balance(
+    address: SocketAddr,
+    mut choose: impl FnMut() -> SocketAddr + Send + 'static,
+) -> (SocketAddr, JoinSet<()>) {
     let listener = TcpListener::bind(address).await.expect("the address is free");
     let address = listener.local_addr().expect("its address");
     let mut running = JoinSet::new();
     running.spawn(async move {
         let mut connections = JoinSet::new();
-        for member in members.into_iter().cycle() {
+        loop {
             let (mut client, _) = listener.accept().await.expect("a connection");
+            let member = choose();
             connections.spawn(async move {
                 let mut member = TcpStream::connect(member).await?;
                 member.set_nodelay(true).and(client.set_nodelay(true))?;

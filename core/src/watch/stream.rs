@@ -9,7 +9,7 @@
 //! Each creation has a timeout. If etcd answers other requests, but not the creation of a watch, the watch reads a
 //! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the response if etcd
 //! refuses a watch, for example because the token that the proxy uses has expired. Elsewhere, a stream that has had no
-//! response at all is replaced instead, because a load balancer may have passed it to a frozen member.
+//! response in that time is replaced instead, because a load balancer may have passed it to a frozen member.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::pin;
@@ -179,7 +179,7 @@ impl Task {
         let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.
         let mut later: VecDeque<(BootTime, i64)> = VecDeque::new();
-        let mut has_responded = false;
+        let mut responded_at: Option<BootTime> = None;
 
         loop {
             let overdue = requests.overdue(&self.watches);
@@ -205,7 +205,7 @@ impl Task {
                     let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
                     let (now, revision) = (BootTime::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().activity().stream_answered(now);
-                    has_responded = true;
+                    responded_at = Some(now);
                     if heartbeat.answered(revision, response.created && response.canceled, now) {
                         continue;
                     }
@@ -236,6 +236,7 @@ impl Task {
                     refused.iter().for_each(|watch| watch.invalidated(Cause::Refused));
                 }
                 () = overdue.passed() => {
+                    let has_responded = responded_at.is_some_and(|at| at.elapsed() < OPEN_TIMEOUT);
                     let checked = self.check_unanswered(&mut requests, &mut ids, has_responded).await;
                     checked.inspect_err(|_| if !has_responded { placement.suspect() })?;
                 }
@@ -281,8 +282,8 @@ impl Task {
     /// Called when a creation is overdue. If etcd answers a read, abandons the watches whose creation is overdue.
     ///
     /// # Errors
-    /// `Unavailable` if etcd does not answer the read either, or if the stream has had no response and does not
-    /// reach the gRPC proxy. The watches then resume on another stream.
+    /// `Unavailable` if etcd does not answer the read either, or if the stream has had no response meanwhile and
+    /// does not reach the gRPC proxy. The watches then resume on another stream.
     async fn check_unanswered(
         &mut self,
         requests: &mut Requests,
@@ -294,7 +295,7 @@ impl Task {
         let (transport, deadline) = (&self.transport, Deadline::after(CHECK_TIMEOUT));
         let is_dropped = !transport.is_unreachable()
             && transport.is_answering(deadline).await
-            // A load balancer may have passed a stream without any response to a frozen member, and the read to another.
+            // A load balancer may have passed a silent stream to a frozen member, and the read to another.
             && (has_responded || transport.is_grpc_proxy(deadline).await);
         if !is_dropped {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
@@ -311,7 +312,7 @@ impl Task {
             tracing::warn!(
                 watches = count,
                 "etcd answers requests, but not the creation of watches, which now read a snapshot every few seconds; \
-                 its gRPC proxy does this after a user's token has expired"
+                 behind etcd's gRPC proxy, the usual cause is that a user's token has expired"
             );
         }
         Ok(())

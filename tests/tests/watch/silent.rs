@@ -1,11 +1,14 @@
 //! A member that stops answering without an error, while the client has only a watch. The simulation
 //! (`tests/simulation/src/scenarios/member.rs`) has the other ways in which members fall silent.
 
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Range, WatchOptions, WatchUpdate};
-use gocore_etcd_tests::fixtures::client_of;
-use gocore_etcd_tests::{Cluster, Server, eventually};
+use gocore_etcd_core::{Client, ClientConfig, KvWatch, Range, WatchOptions, WatchUpdate};
+use gocore_etcd_tests::balancer::balance;
+use gocore_etcd_tests::fixtures::{client, client_of};
+use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::{SOON, next};
@@ -34,6 +37,59 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
     cluster.client(member).await.kv_client().put("/w/k", "v", None).await.expect("put");
     let update = timeout(2 * SOON, next(&mut watch)).await.expect("reported, although the member is still silent");
     assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
+}
+
+/// A client behind a load balancer, which passes its next connection, that of the watches, through the returned proxy.
+/// All others reach the server directly.
+async fn behind_a_balancer(server: &Server) -> (Client, Proxy, JoinSet<()>) {
+    let (direct, proxy) = (server.address(), Proxy::start(server.address()));
+    let next = Arc::new(Mutex::new(None));
+    let chosen = Arc::clone(&next);
+    let choose = move || chosen.lock().expect("not poisoned").take().unwrap_or(direct);
+    let (address, balancer) = balance(([127, 0, 0, 1], 0).into(), choose).await;
+    let client = client([address.to_string()]).await;
+    client.kv().put("/connected", "").await.expect("put");
+    *next.lock().expect("not poisoned") = Some(proxy.address());
+    (client, proxy, balancer)
+}
+
+/// Writes `/k` twice, and returns a watch that must report both changes.
+async fn watch_of_two_changes(client: &Client) -> KvWatch {
+    let first = client.kv().put("/k", "1").await.expect("put");
+    client.kv().put("/k", "2").await.expect("put");
+    client.kv().watch_with("/k", WatchOptions::new().start_revision(first)).expect("watch")
+}
+
+async fn assert_reports_two_changes(mut watch: KvWatch) {
+    let mut count = 0;
+    while count < 2 {
+        match next(&mut watch).await {
+            WatchUpdate::Changes { changes, .. } => count += changes.len(),
+            other => panic!("changes were skipped: {other:?}"),
+        }
+    }
+}
+
+/// Reads are answered and the creation is not, as with the gRPC proxy. But here another stream helps.
+#[tokio::test]
+async fn a_watch_whose_new_stream_reaches_a_frozen_member_skips_no_change() {
+    let server = Server::plain().await;
+    let (client, member, _balancer) = behind_a_balancer(&server).await;
+    member.hold_answers();
+    assert_reports_two_changes(watch_of_two_changes(&client).await).await;
+    assert_eq!(member.traffic().accepted, 1);
+}
+
+/// The creation times out before the liveness check of the stream does.
+#[tokio::test]
+async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
+    let server = Server::plain().await;
+    let (client, member, _balancer) = behind_a_balancer(&server).await;
+    let (second, mut first) = (watch_of_two_changes(&client).await, client.kv().watch("/other").expect("watch"));
+    while timeout(SOON, first.next()).await.expect("in time").expect("open") != WatchUpdate::Connected(true) {}
+    member.hold_answers();
+    assert_reports_two_changes(second).await;
+    assert_eq!(member.traffic().accepted, 1);
 }
 
 /// etcd answers no progress request while a watch starts after the store's revision, which is true of every new watch.
