@@ -160,5 +160,5 @@ pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<O
 }
 
 fn read(writer: &Writer) -> Result<Option<Cached>, String> {
-    Ok(writer.file.read()?.map(|(snapshot, age)| Cached { snapshot, age }))
+    Ok(writer.read()?.map(|(snapshot, age)| Cached { snapshot, age }))
 }

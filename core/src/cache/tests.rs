@@ -84,6 +84,25 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     );
 }
 
+#[tokio::test]
+async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_access_was_denied() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
+    range(&config, &tasks).keep(stamp(1), state(1));
+    close(&tasks).await;
+    for is_denied in [false, true] {
+        let tasks = Tasks::new();
+        let cached = range(&config, &tasks);
+        if is_denied {
+            cached.refused(&Error::new(ErrorKind::PermissionDenied, "test"));
+        }
+        assert_eq!(fallback_of(&cached).await.is_none(), is_denied);
+        std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
+        close(&tasks).await;
+        assert_eq!(kept(&config).await.is_none(), is_denied);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
     let directory = tempfile::tempdir().unwrap();

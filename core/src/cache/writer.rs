@@ -54,6 +54,8 @@ struct Progress {
     content: Option<Content>,
     next: Option<Step>,
     is_running: bool,
+    /// Whether this client has written or removed the file, or is about to.
+    is_changed: bool,
     /// Whether the last write failed, which is logged once.
     has_failed: bool,
 }
@@ -61,9 +63,18 @@ struct Progress {
 #[derive(Clone, Debug)]
 struct Content {
     state: State,
-    stamp: Stamp,
-    /// When it was last known to be the newest.
-    current_at: BootTime,
+    /// None if it was read from the file.
+    stamp: Option<Stamp>,
+    /// Its age at `known_at`. That may be more than the time since the machine started.
+    age_then: Duration,
+    known_at: BootTime,
+}
+
+impl Content {
+    /// How long ago it was last known to be the newest.
+    fn age(&self) -> Duration {
+        self.age_then.saturating_add(self.known_at.elapsed())
+    }
 }
 
 /// What to do with the file.
@@ -84,16 +95,29 @@ impl Writer {
         locked(&self.progress).is_running
     }
 
-    /// What this client has written or is about to, and how long ago that was known to be the newest.
+    /// Reads the file, and remembers its content in case it is deleted. Blocks on disk I/O.
+    pub(super) fn read(&self) -> Result<Option<(Snapshot, Duration)>, String> {
+        let Some((snapshot, age)) = self.file.read()? else { return Ok(None) };
+        let copy = snapshot.clone();
+        let state = State::new(copy.kvs.is_empty(), move || copy.clone());
+        let mut progress = locked(&self.progress);
+        if !progress.is_changed {
+            progress.content = Some(Content { state, stamp: None, age_then: age, known_at: BootTime::now() });
+        }
+        Ok(Some((snapshot, age)))
+    }
+
+    /// What this client has read, has written or is about to write, and how long ago that was known to be the newest.
     pub(super) fn content(&self) -> Option<(Snapshot, Duration)> {
-        let Content { state, current_at, .. } = locked(&self.progress).content.clone()?;
-        Some((state.snapshot(), current_at.elapsed()))
+        let content = locked(&self.progress).content.clone()?;
+        Some((content.state.snapshot(), content.age()))
     }
 
     pub(super) fn keep(self: &Arc<Self>, stamp: Stamp, state: State) {
         let mut progress = locked(&self.progress);
-        if progress.content.as_ref().is_none_or(|content| stamp.supersedes(&content.stamp)) {
-            progress.content = Some(Content { state, stamp, current_at: stamp.received_at });
+        if progress.content.as_ref().and_then(|content| content.stamp).is_none_or(|known| stamp.supersedes(&known)) {
+            progress.content =
+                Some(Content { state, stamp: Some(stamp), age_then: Duration::ZERO, known_at: stamp.received_at });
             self.schedule(&mut progress, Step::Replace);
         }
     }
@@ -104,11 +128,13 @@ impl Writer {
         self.schedule(&mut progress, Step::Replace);
     }
 
-    /// The content was still the newest at this time.
+    /// The content, if it comes from etcd, was still the newest at this time.
     pub(super) fn confirm(self: &Arc<Self>, at: BootTime) {
         let mut progress = locked(&self.progress);
-        if let Some(content) = progress.content.as_mut().filter(|content| content.current_at < at) {
-            content.current_at = at;
+        if let Some(content) =
+            progress.content.as_mut().filter(|content| content.stamp.is_some() && content.known_at < at)
+        {
+            content.known_at = at;
             self.schedule(&mut progress, Step::Touch);
         }
     }
@@ -128,6 +154,7 @@ impl Writer {
 
     fn schedule(self: &Arc<Self>, progress: &mut Progress, step: Step) {
         progress.next = progress.next.max(Some(step));
+        progress.is_changed = true;
         if !std::mem::replace(&mut progress.is_running, true) {
             self.tasks.spawn_cleanup(Arc::clone(self).run());
         }
@@ -163,11 +190,11 @@ impl Writer {
     }
 
     fn apply(&self, step: Step, content: Option<Content>) -> io::Result<()> {
-        let Some(Content { state, current_at, .. }) = content else { return self.file.remove() };
-        if step == Step::Touch && self.file.touch(current_at.elapsed())? {
+        let Some(content) = content else { return self.file.remove() };
+        if step == Step::Touch && self.file.touch(content.age())? {
             return Ok(());
         }
-        self.file.write(state.snapshot(), current_at.elapsed())
+        self.file.write(content.state.snapshot(), content.age())
     }
 
     /// Plans the next attempt after a failure, and logs the first of several.

@@ -218,6 +218,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     let client = restarted().await;
     assert_eq!(in_etcd(&client).read().await.expect_err("without the option").kind(), ErrorKind::Malformed);
     let manager = in_etcd(&client).start_with_last_accepted(true);
+    manager.read().await.expect("read");
     manager.start_watch().await.expect("watch");
     assert_eq!(manager.get().as_ref(), &settings("b", 81));
     let error = manager.last_error().expect("an error").to_string();
@@ -227,6 +228,51 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
     eventually(SOON, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
     assert_eq!((manager.get().server.port, manager.last_error().is_none()), (82, true));
+}
+
+/// A cache directory with yesterday's accepted port 81, while etcd has the refused port 0.
+async fn cache_before_a_refused_port(server: &Server) -> tempfile::TempDir {
+    let cache = tempfile::tempdir().expect("a directory");
+    let client = starting(&server.endpoint(), cache.path()).await;
+    in_etcd(&client).write(settings("b", 81)).await.expect("write");
+    client.close().await.expect("close");
+    for file in files(cache.path()) {
+        File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
+    }
+    client_of(server).await.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
+    cache
+}
+
+#[tokio::test]
+async fn a_program_that_runs_with_the_last_accepted_configuration_writes_its_deleted_file_again() {
+    let server = Server::plain().await;
+    let cache = cache_before_a_refused_port(&server).await;
+    for _ in 0..2 {
+        let client = starting(&server.endpoint(), cache.path()).await;
+        let manager = in_etcd(&client).start_with_last_accepted(true);
+        manager.start_watch().await.expect("watch");
+        assert_eq!(manager.get().server.port, 81);
+        assert!(manager.age() >= Some(DAY), "{:?}", manager.age());
+        files(cache.path()).iter().for_each(|file| fs::remove_file(file).expect("remove"));
+        client.close().await.expect("close");
+    }
+}
+
+#[tokio::test]
+async fn the_age_keeps_growing_when_etcd_returns_with_a_refused_configuration() {
+    let server = Server::plain().await;
+    let cache = cache_before_a_refused_port(&server).await;
+    server.freeze();
+    let manager = in_etcd(&starting(&server.endpoint(), cache.path()).await);
+    manager.start_watch().await.expect("watch");
+    let before = manager.age();
+    server.thaw();
+    let is_refused = async || manager.last_error().filter(|error| error.kind() == ErrorKind::Malformed);
+    eventually(SOON, "the configuration is refused", is_refused).await;
+    assert!(before >= Some(DAY) && manager.age() >= before, "{before:?} {:?}", manager.age());
+
+    client_of(&server).await.kv().put(format!("{PREFIX}server.port"), "81").await.expect("put");
+    eventually(SOON, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
 }
 
 #[tokio::test]

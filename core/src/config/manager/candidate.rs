@@ -146,7 +146,9 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.written(), self.generation.epoch);
         let error = self.refuse(why);
         let next = shared.layers().with_documents(&documents, |layers| Self::unchecked(&shared, layers, None))?;
-        if next.document.written() == refused || next.generation.epoch != epoch || shared.in_force().base.is_some() {
+        let (merged, in_force) = (next.document.written(), shared.in_force());
+        let replaces_another = in_force.base.is_some() && merged != in_force.merged;
+        if merged == refused || next.generation.epoch != epoch || replaces_another {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();

@@ -146,9 +146,13 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Cancel safety
     /// Safe; the defaults may have been saved.
     pub async fn read(&self) -> Result<Candidate<V>> {
+        self.read_sources(false).await
+    }
+
+    async fn read_sources(&self, starts_watch: bool) -> Result<Candidate<V>> {
         self.0.load_environment()?;
         self.0.load_all(MissingBase::SaveDefaults).await.map_err(|error| error.with_op(READ))?;
-        Candidate::read(&self.0, self.0.last_accepted().await)
+        Candidate::read(&self.0, self.0.last_accepted(starts_watch).await)
     }
 
     /// As [`Engine::read`], before a watch starts. If the base cannot be reached, tries again until it can, or returns a
@@ -159,7 +163,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     pub async fn read_to_watch(&self, waits: bool) -> Result<Candidate<V>> {
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
-            match self.read().await {
+            match self.read_sources(true).await {
                 Err(error) if error.is_retryable() && waits => {
                     tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;

@@ -11,9 +11,10 @@ use crate::config::document::Document;
 pub(super) type LastAccepted = Arc<[Option<Document>]>;
 
 impl<V: Clone> SharedState<V> {
-    /// None if a configuration is in force already, or no source has a last accepted document.
-    pub(super) async fn last_accepted(&self) -> Option<LastAccepted> {
-        if self.in_force().base.is_some() {
+    /// None if no source has a last accepted document. Also None if a configuration is in force already, unless a watch
+    /// is about to start: a program that keeps its configuration needs the watch to get the corrected one.
+    pub(super) async fn last_accepted(&self, starts_watch: bool) -> Option<LastAccepted> {
+        if self.in_force().base.is_some() && !starts_watch {
             return None;
         }
         let settings = self.settings();

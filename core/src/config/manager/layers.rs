@@ -33,8 +33,10 @@ pub(super) struct Layers {
     /// None unless the program has asked for flags.
     flags: Option<Environment>,
     problems: Problems,
-    /// While the last accepted configuration from before a restart is in force: when it was read, and how old it was then.
-    last_accepted: Option<(BootTime, Duration)>,
+    /// While a source has a document that is not in force: since when, and how old the configuration was then.
+    outdated: Option<(BootTime, Duration)>,
+    /// Whether the last accepted configuration from before a restart is in force.
+    is_last_accepted: bool,
     /// What was logged about the configuration in force.
     warnings: Vec<String>,
 }
@@ -82,7 +84,7 @@ impl Layers {
 
     /// Applies the result of a load that started at `version`. Returns false if the source must be loaded again.
     pub(super) fn loaded(&mut self, source: usize, version: u64, document: Option<Document>) -> bool {
-        let is_known = self.sources[source].loaded(version, document);
+        let is_known = self.update(source, |state| state.loaded(version, document));
         if is_known {
             self.problems.remove(Problem::Source(source));
         }
@@ -103,7 +105,7 @@ impl Layers {
     pub(super) fn reported(&mut self, source: usize, change: Result<ConfigChange>) -> Result<()> {
         match change {
             Ok(change) => {
-                self.sources[source].changed(change, source == 0);
+                self.update(source, |state| state.changed(change, source == 0));
                 self.problems.remove(Problem::Source(source));
                 Ok(())
             }
@@ -114,6 +116,22 @@ impl Layers {
         }
     }
 
+    /// Calls `update` with the state of a source. If that gets another document, the age of the configuration in force
+    /// keeps growing: the document may be refused.
+    fn update<T>(&mut self, source: usize, update: impl FnOnce(&mut SourceState) -> T) -> T {
+        let (age, before) = (self.age(), self.sources[source].document().cloned());
+        let result = update(&mut self.sources[source]);
+        if self.sources[source].document() != before.as_ref() {
+            self.outdated = age.map(|age| (BootTime::now(), age));
+        }
+        result
+    }
+
+    /// Records that the known documents result in the configuration in force.
+    pub(super) fn mark_applied(&mut self) {
+        (self.outdated, self.is_last_accepted) = (None, false);
+    }
+
     /// Records a document that was saved to the base. Returns the generation of the configuration with it.
     pub(super) fn saved(&mut self, document: &Document) -> Generation {
         self.sources[0].saved(document);
@@ -122,14 +140,13 @@ impl Layers {
     }
 
     pub(super) fn refused(&mut self, error: Error) {
-        let error =
-            if self.last_accepted.is_some() { error.with_addition("the last accepted one applies") } else { error };
+        let error = if self.is_last_accepted { error.with_addition("the last accepted one applies") } else { error };
         self.problems.add(Problem::Refusal, error);
     }
 
     /// Records that the last accepted configuration is in force, because of this refusal.
     pub(super) fn fell_back(&mut self, refusal: Error, age: Duration) {
-        self.last_accepted = Some((BootTime::now(), age));
+        (self.outdated, self.is_last_accepted) = (Some((BootTime::now(), age)), true);
         self.refused(refusal);
     }
 
@@ -151,7 +168,7 @@ impl Layers {
     /// Records that the document that was refused last does not matter any more.
     pub(super) fn forget_refusal(&mut self) {
         self.problems.remove(Problem::Refusal);
-        self.last_accepted = None;
+        self.mark_applied();
     }
 
     pub(super) fn handler_failed(&mut self, error: Error) {
@@ -208,8 +225,8 @@ impl Layers {
         let base = self.sources.first().and_then(SourceState::age)?;
         let overlays =
             self.sources.iter().skip(1).filter_map(|overlay| overlay.age().or_else(|| overlay.overdue_for()));
-        let last_accepted = self.last_accepted.map(|(read_at, age)| read_at.elapsed() + age);
-        overlays.chain(self.problems.ages()).chain(last_accepted).max().into_iter().chain([base]).max()
+        let outdated = self.outdated.map(|(since, age)| since.elapsed() + age);
+        overlays.chain(self.problems.ages()).chain(outdated).max().into_iter().chain([base]).max()
     }
 
     pub(super) fn base(&self) -> Arc<WrittenMap> {

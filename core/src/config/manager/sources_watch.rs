@@ -132,6 +132,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         };
         let in_force = self.shared.in_force();
         if merged == *in_force.merged {
+            self.shared.layers().mark_applied();
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
                 self.shared.layers().forget_refusal();
