@@ -74,21 +74,24 @@ impl<'a, F> InFlightAttempts<'a, F> {
     }
 
     /// Call this when no response came for a while. Requests health probes. If the request is a write that was not sent
-    /// yet, also withdraws it. A read that is at its limit of attempts drops one whose connection was replaced. Returns
+    /// yet, also withdraws it. Any other request that is at its limit of attempts drops one whose connection was replaced. Returns
     /// how many attempts were removed.
     pub(super) fn suspect(&mut self, kind: CallKind) -> u32 {
         for attempt in &self.attempts {
             attempt.attempt.suspect();
         }
-        if kind.is_read()
+        if kind != CallKind::Write
             && self.attempts.len() >= MAX_ATTEMPTS as usize
             && let Some(index) = self.attempts.iter().rposition(|attempt| attempt.attempt.is_connection_replaced())
         {
             // Drops the newest such attempt, because the oldest is answered first if etcd is only slow.
-            self.attempts.remove(index);
+            let was_sent = !self.attempts.remove(index).attempt.withdraw();
+            if let Some(sent) = self.sent.filter(|_| was_sent) {
+                sent.store(true, Ordering::Relaxed);
+            }
             return 1;
         }
-        // Otherwise a read keeps its attempts, because the first response is used.
+        // Otherwise it keeps its attempts, because the first response is used.
         if kind != CallKind::Write || self.withdraw_unsent() > 0 {
             return 0;
         }

@@ -43,7 +43,7 @@ pub(super) struct ProbeResult {
     pub(super) is_permanent: bool,
     /// Whether the connection reached a server that cannot be used.
     is_misdirected: bool,
-    /// The connection to use for unary requests, if the current one is stuck or misdirected.
+    /// The connection to use for unary requests, if the current one is stuck, misdirected or without a quorum.
     pub(super) replacement: Option<Connection>,
 }
 
@@ -109,9 +109,11 @@ impl<'a> Probe<'a> {
                 result
             }
             Ok(result) => result,
-            Err(_) if is_responding.load(Ordering::Relaxed) => {
-                ProbeResult::new(Verdict::NoQuorum, format!("no quorum: no linearizable read within {timeout:?}"))
-            }
+            Err(_) if is_responding.load(Ordering::Relaxed) => ProbeResult {
+                // A load balancer may pass the next connection to a member that has a quorum.
+                replacement: Some(connector.connection(TrafficClass::Unary)),
+                ..ProbeResult::new(Verdict::NoQuorum, format!("no quorum: no linearizable read within {timeout:?}"))
+            },
             Err(_) => {
                 let refusal = refusal.get().map(|cause| format!("; a new connection fails: {cause}"));
                 let why = format!("no answer within {timeout:?}{}", refusal.unwrap_or_default());
