@@ -227,7 +227,7 @@ fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool) -> (Vec<String>, O
 }
 
 /// Finds a value without regard to case, `_`, `-` and to where the path is divided into keys. An exact match wins.
-fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'a Value)> {
+pub(super) fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'a Value)> {
     if let Some(value) = value_at(map, path) {
         return Some((path.to_vec(), value));
     }

@@ -31,6 +31,7 @@ mod sources_watch;
 mod storage;
 mod typed_engine;
 mod typed_value;
+mod upper_values;
 
 use std::error::Error as StdError;
 use std::ffi::OsStr;

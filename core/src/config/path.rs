@@ -115,6 +115,11 @@ impl WrittenMap {
                 {
                     return Err(format!("{existing} is a map, whose values would be lost: unset it first"));
                 }
+                Written::List(items) if rest.is_empty() && !items.is_empty() && !matches!(value, Written::List(_)) => {
+                    return Err(format!(
+                        "{existing} is a list, whose items would be lost: give a list, or unset it first"
+                    ));
+                }
                 _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
                 Written::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();

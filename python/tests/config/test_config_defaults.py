@@ -266,3 +266,31 @@ def test_what_a_nested_settings_class_takes_from_the_environment_is_not_stored(m
         with pytest.raises(InvalidArgumentError, match=r"Upstream\.upstream_token has its value from the environment"):
             settings.update(change)
     assert FileSource(place.path, "app").load().flat() == {"upstreams": [{"name": "c"}, {"name": "b"}]}
+
+
+class Database(pydantic.BaseModel):
+    host: str = ""
+    password: str = ""
+
+
+class Service(BaseSettings):
+    model_config = {"env_prefix": "APP_", "env_nested_delimiter": "__"}  # noqa: RUF012 - pydantic's own attribute
+    port: int = 80
+    db: Database = Database()
+    replicas: list[Database] = []
+
+
+def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager, place, monkeypatch):
+    monkeypatch.setenv("APP_DB__PASSWORD", "hush")
+    monkeypatch.setenv("APP_PORT", "82")
+    refused = r"Service\.password has its value from the environment"
+    place.write("port: 81\ndb: {password: stored}")
+    settings = manager(Service)
+    settings.read()
+    with pytest.raises(InvalidArgumentError, match=refused):
+        settings.write(Service(port=4))
+    place.write("port: 81")
+    with pytest.raises(InvalidArgumentError, match=refused):
+        settings.update(lambda newest: newest.replicas.append(newest.db.model_copy(update={"host": "b"})))
+    settings.write(Service())
+    assert FileSource(place.path, "app").load().flat() == {"port": 82}

@@ -46,6 +46,11 @@ async fn names_of_entries_are_loaded_as_they_were_saved() {
     client.kv().put(format!("{PREFIX}labels.k8s.io/app"), "db").await.expect("put");
     let labels = source.load().await.expect("load").get("labels").expect("labels").clone();
     assert_eq!(labels.as_map().expect("a map")["k8s.io/app"], "db".into());
+
+    // The name of `db.url` would also apply to `db.pool`, so that needs its own.
+    let document = json(r#"{"db.url": "x", "db": {"pool": 5}}"#);
+    source.save(&document).await.expect("save");
+    assert_eq!(source.load().await.expect("load").nested(), document.nested());
 }
 
 #[tokio::test]

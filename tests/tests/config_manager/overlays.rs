@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use gocore_etcd_core::config::{FileSource, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
+use serde_json::{Value, json};
 
 use crate::fixtures::{Directory, HandlerCalls, manager, settings};
 
@@ -64,4 +66,42 @@ async fn the_file_is_followed_when_the_client_of_its_overlay_was_closed() {
     directory.write("server: {port: 2}");
     assert_eq!(reported.next().await, "1 -> 2");
     assert_eq!(manager.last_error().expect("the overlay is closed").kind(), ErrorKind::Closed);
+}
+
+#[tokio::test]
+async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_configuration() {
+    let (base, overlay) = (Directory::with("server: {port: 1}\n"), Directory::with("host: first"));
+    let source = FileSource::new(overlay.path(), "app").expect("a source");
+    let manager = manager(settings("a", 80)).path(base.path()).overlay(source);
+    assert_eq!(manager.read().await.expect("read").host, "first");
+    overlay.write("host: second");
+    manager.read().await.expect("read");
+    manager.write(settings("first", 2)).await.expect("write");
+    assert_eq!((base.read().as_str(), manager.get().host.as_str()), ("server: {port: 2}\n", "second"));
+
+    overlay.write("max_connections: 10");
+    manager.read().await.expect("read");
+    let error = manager.write(settings("second", 3)).await.expect_err("the overlay has changed");
+    assert!(error.kind() == ErrorKind::Conflict && error.to_string().contains("\"host\""), "{error}");
+    assert_eq!(base.read(), "server: {port: 2}\n");
+    // The program has been told, so now it means this value.
+    manager.write(settings("second", 3)).await.expect("write");
+    manager.update(|_| settings("first", 3)).await.expect("update");
+    assert_eq!(base.read(), "server: {port: 3}\nhost: first\n");
+}
+
+#[tokio::test]
+async fn a_copy_of_a_section_does_not_store_the_secrets_of_an_overlay() {
+    let base = Directory::with("replicas: []\n");
+    let overlay = Directory::with("db: {host: a, password: hush, url: 'pg://u:hush@a'}");
+    let manager = Manager::new("app", json!({"db": {}, "replicas": []}))
+        .path(base.path())
+        .overlay(FileSource::new(overlay.path(), "app").expect("a source"));
+    let add = async |replica: Value| manager.update(|now| json!({"db": now["db"], "replicas": [replica]})).await;
+    for replica in [json!({"host": "b", "password": "hush"}), json!({"url": "pg://u:hush@a?ssl=1"})] {
+        let error = add(replica).await.expect_err("a secret");
+        assert!(error.kind() == ErrorKind::InvalidArgument && !error.to_string().contains("hush"), "{error}");
+    }
+    assert_eq!(base.read(), "replicas: []\n");
+    add(json!({"host": "a", "password": "another"})).await.expect("no secret of the overlay");
 }

@@ -5,18 +5,18 @@
 
 use std::fmt::Write;
 
-use crate::config::flatten::{MAX_DEPTH, natural};
+use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
 use crate::config::written::Written;
 use crate::config::yaml;
 
 const START: &str = " # [";
 
-/// The keys that a stored text names. None if there is no such comment, or if it adds nothing to the path.
+/// The keys that a stored text names. None if there is no such comment, or if it names another path.
 pub(super) fn read(path: &str, text: &str, value: &Written) -> Option<Vec<String>> {
     let (before, _) = text.rsplit_once(START)?;
     let name: Vec<String> = serde_json::from_str(text.get(before.len() + START.len() - 1..)?).ok()?;
-    let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path && !natural(path).eq(&name);
+    let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path;
     // Otherwise the comment is a part of a quoted string.
     (fits && yaml::read(before).is_ok_and(|parsed| parsed.value == *value)).then_some(name)
 }

@@ -7,6 +7,7 @@ use tokio::sync::watch;
 
 use super::layers::{Generation, Layers};
 use super::setup::Settings;
+use super::upper_values::FormerValues;
 use crate::config::document::Document;
 use crate::config::value::Map;
 use crate::config::written::WrittenMap;
@@ -21,6 +22,7 @@ pub(super) struct SharedState<V> {
     default_value: V,
     layers: Mutex<Layers>,
     in_force: ArcSwap<InForce<V>>,
+    former_values: Mutex<FormerValues>,
     /// Signals that the configuration in force has changed.
     updates: watch::Sender<()>,
     /// Locked while a document is saved, so that the last saved document is also the one in force.
@@ -55,6 +57,7 @@ impl<V: Clone> SharedState<V> {
             default_value: defaults,
             layers: Mutex::new(layers),
             in_force: ArcSwap::from_pointee(in_force),
+            former_values: Mutex::default(),
             updates: watch::Sender::new(()),
             saving: tokio::sync::Mutex::default(),
         })
@@ -66,6 +69,10 @@ impl<V: Clone> SharedState<V> {
 
     pub(super) fn layers(&self) -> MutexGuard<'_, Layers> {
         locked(&self.layers)
+    }
+
+    pub(super) fn former_values(&self) -> MutexGuard<'_, FormerValues> {
+        locked(&self.former_values)
     }
 
     pub(super) fn in_force(&self) -> Arc<InForce<V>> {
@@ -111,11 +118,17 @@ impl<V: Clone> SharedState<V> {
     /// Puts an accepted configuration in force, unless a newer one is.
     pub(super) fn put_in_force(&self, accepted: InForce<V>) {
         let mut layers = self.layers();
-        let (new, old) = (accepted.generation, self.in_force.load().generation);
+        let before = self.in_force();
+        let (new, old) = (accepted.generation, before.generation);
         if new.epoch == old.epoch && new.number > old.number {
             layers.forget_refusal();
-            if accepted.document != self.in_force.load().document {
+            if accepted.document != before.document {
                 layers.forget_handler_failure();
+                let has_overlays = self.settings.sources.len() > 1;
+                if has_overlays && let Some(base) = &before.base {
+                    let foreign = self.settings.foreign(&before.merged, Some(base));
+                    self.former_values().record(&foreign, &before.document, &accepted.document);
+                }
             }
             self.in_force.store(Arc::new(accepted));
             self.updates.send_replace(());
@@ -126,6 +139,7 @@ impl<V: Clone> SharedState<V> {
     pub(super) fn reset(&self) {
         let mut layers = self.layers();
         let defaults = InForce::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
+        *self.former_values() = FormerValues::default();
         self.in_force.store(Arc::new(defaults));
         self.updates.send_replace(());
     }

@@ -34,7 +34,7 @@ fn a_value_is_replaced_where_it_is_or_added() {
 #[test]
 fn what_would_destroy_other_values_is_refused() {
     let before = document("{map: {a: 1}, list: [1], flat: 2}");
-    for path in ["map", "map[0]", "list.2", "list.a", "list.-1", "list.0.a", "flat.below", "flat[0]"] {
+    for path in ["map", "map[0]", "list", "list.2", "list.a", "list.-1", "list.0.a", "flat.below", "flat[0]"] {
         let mut root = before.clone();
         assert!(root.insert(path, seven()).is_err(), "{path}");
         assert_eq!(root, before);

@@ -69,11 +69,13 @@ class Form(Generic[T]):
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
     def check_written(self, settings: T, before: Document, after: Document) -> None:
-        """Raise ValueError if a write would store what a new part of the settings has taken from the environment."""
-        kinds = {type(part) for part in parts(settings) if hasattr(type(part), "settings_customise_sources")}
-        for kind in kinds - {type(settings)}:
-            for key, value in own_values(kind).items():
-                if _count(after, key, value) > _count(before, key, value):
+        """Raise ValueError if a write would store what a class of pydantic-settings has read from its sources."""
+        for kind in {type(part) for part in parts(settings) if hasattr(type(part), "settings_customise_sources")}:
+            old, new = _entries(before.nested()), _entries(after.nested())
+            for key, value in _entries(own_values(kind)):
+                # The program may well choose the same number or boolean as the environment.
+                may_be_chosen = kind is type(settings) and not (value and isinstance(value, str | list))
+                if not may_be_chosen and new.count((key, value)) > old.count((key, value)):
                     raise ValueError(f"{kind.__name__}.{key} has its value from the environment, which is never stored")
 
     def _without_required(self, settings: Settings) -> Document:
@@ -106,10 +108,10 @@ class Form(Generic[T]):
             raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
 
 
-def _count(document: Document, key: str, value: object) -> int:
-    """Return how many maps in a document have this entry."""
-    maps = (part for part in parts(document.nested()) if isinstance(part, dict))
-    return sum(key in each and each[key] == value for each in maps)
+def _entries(values: dict[str, Any]) -> list[tuple[str, Any]]:
+    """Return the entries of all maps at any depth, except those that are maps themselves."""
+    maps = (part for part in parts(values) if isinstance(part, dict))
+    return [(key, value) for each in maps for key, value in each.items() if not isinstance(value, dict)]
 
 
 def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:

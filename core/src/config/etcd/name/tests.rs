@@ -12,8 +12,7 @@ proptest! {
         let text = write_leaf(&value) + &comment(&name);
         let read_value = yaml::read(&text).unwrap().value;
         prop_assert_eq!(read_value.value(), value);
-        let expected = (!natural(&path).eq(&name)).then_some(name);
-        prop_assert_eq!(read(&path, &text, &read_value), expected);
+        prop_assert_eq!(read(&path, &text, &read_value), Some(name));
     }
 }
 
@@ -26,7 +25,6 @@ fn other_comments_and_strings_are_not_names() {
     assert_eq!(name("a.b", r#"web # ["A","b"]"#), Some(vec!["A".to_owned(), "b".to_owned()]));
     for text in [
         r#"web # ["A","c"]"#,
-        r#"web # ["a","b"]"#,
         r##"'web # ["A","b"]'"##,
         r#"web # ["A","b"] or so"#,
         r#"web # [A, b]"#,
