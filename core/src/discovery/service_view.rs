@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
+
 use super::cached_instances::CachedInstances;
 use super::entries;
 use super::instance_tracker::InstanceTracker;
@@ -53,8 +55,12 @@ pub struct ViewOptions {
 #[derive(Clone)]
 pub struct ServiceView(Arc<Inner>);
 
+/// The instances of the view's state, for readers that must take no lock.
+type Listed = Arc<ArcSwap<Arc<[Arc<ListedInstance>]>>>;
+
 struct Inner {
     reader: Reader<ViewState>,
+    listed: Listed,
     picker: Picker,
 }
 
@@ -72,7 +78,7 @@ impl ServiceView {
     /// random instance, so that the clients of a fleet do not all call the same instance first. Instances with
     /// [reported failures](ServiceView::report_failure) are avoided.
     pub fn pick(&self) -> Option<Descriptor> {
-        self.0.picker.in_turn(&self.0.reader.content().instances).map(|instance| Descriptor::clone(instance))
+        self.0.picker.in_turn(&self.0.listed.load()).map(|instance| Descriptor::clone(instance))
     }
 
     /// [`ServiceView::pick`] with options: only some instances, by a key, or weighted. None when no instance is
@@ -107,9 +113,7 @@ impl ServiceView {
     }
 
     fn picked<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
-        // The filter may take long or use this view, so the state must not be borrowed meanwhile.
-        let instances = self.0.reader.content().instances.clone();
-        self.0.picker.with_options(&instances, options).map(take)
+        self.0.picker.with_options(&self.0.listed.load(), options).map(take)
     }
 
     /// Reports that a call of this instance has failed, because it could not be reached or did not answer. Picks avoid
@@ -243,8 +247,9 @@ impl Client {
         let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last));
         let key = self.keyspace().service(name, "");
         let (writer, reader) = view::open(self, OP, key.clone().into(), entries(self, name), updater.state());
-        self.tasks().spawn(ViewTask { key, writer, updater, cache: CachedInstances::new(self, name) }.run());
-        Ok(ServiceView(Arc::new(Inner { reader, picker: Picker::new() })))
+        let (listed, cache) = (Listed::default(), CachedInstances::new(self, name));
+        self.tasks().spawn(ViewTask { key, writer, listed: Arc::clone(&listed), updater, cache }.run());
+        Ok(ServiceView(Arc::new(Inner { reader, listed, picker: Picker::new() })))
     }
 }
 
@@ -252,6 +257,7 @@ impl Client {
 struct ViewTask {
     key: String,
     writer: Writer<ViewState>,
+    listed: Listed,
     updater: ViewUpdater,
     /// Stores the instances for the next start, in case etcd is unavailable then.
     cache: CachedInstances,
@@ -318,7 +324,10 @@ impl ViewTask {
     }
 
     fn publish(&self) {
-        self.writer.publish(|state| *state = self.updater.state());
+        self.writer.publish(|state| {
+            *state = self.updater.state();
+            self.listed.store(Arc::new(Arc::clone(&state.instances)));
+        });
     }
 }
 

@@ -14,7 +14,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, handle, input, limit, milliseconds, shared_getter, string};
+use crate::common::args::{Handle, Input, getter, handle, input, limit, milliseconds, shared_getter, string};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -127,7 +127,9 @@ pub extern "C" fn gocore_etcd_service_view_instances(
 /// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service_view) -> *mut gocore_etcd_instance {
-    read(view, ptr::null_mut(), |view| view.pick().map_or(ptr::null_mut(), |instance| out::into_raw(instance.into())))
+    // It takes no lock, so signals need not be blocked.
+    let picked = getter(view, None, |view| view.0.get("service_view").ok()?.view.pick());
+    picked.map_or(ptr::null_mut(), |instance| out::into_raw(instance.into()))
 }
 
 /// The revision of the store up to which the view contains all changes of the service. 0 before the first read.
