@@ -1,11 +1,13 @@
 //! How this program exits when something goes wrong: one line on standard error, and an exit code.
 
+use std::io::Write;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
 
 use gocore_etcd_core::{Error, ErrorKind};
 
 use crate::escape::escape;
+use crate::stderr::Stderr;
 
 /// Wrong usage: an unknown command, or an invalid argument or variable.
 pub(crate) const USAGE: u8 = 64;
@@ -70,9 +72,8 @@ pub(crate) fn code_of(status: ExitStatus) -> u8 {
 
 /// Prints one line on standard error.
 pub(crate) fn print_message(line: &str) {
-    use std::io::Write;
-    // If standard error is closed, there is nowhere to report that.
-    let _ = writeln!(std::io::stderr(), "gocore-etcd: {}", escape(line));
+    // It never fails.
+    let _ = Stderr.write_all(format!("gocore-etcd: {}\n", escape(line)).as_bytes());
 }
 
 /// Prints the help, or what is wrong with the arguments, and returns the exit code.

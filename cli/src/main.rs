@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `settings`: the connection, from flags and etcdctl's variables
-//! - `failure`: the exit codes, and error messages; `output`: tables and JSON
+//! - `failure`: the exit codes, and error messages; `output`: tables and JSON; `stderr`: writes messages
 //! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
 //! - `guardian`: runs a command and terminates all its processes, also if this program is killed
 //! - the other modules: one command each
@@ -26,6 +26,7 @@ mod register;
 mod settings;
 mod signals;
 mod staleness;
+mod stderr;
 mod supervisor;
 mod test_server;
 
@@ -183,8 +184,9 @@ fn guarded(
     forked: guardian::Forked,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> Outcome<ExitCode>,
 ) -> Outcome<ExitCode> {
+    let _stderr = stderr::Background::start();
     settings.log();
-    block_on(async {
+    let outcome = block_on(async {
         let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;
         let client = supervisor.interruptible(Box::pin(settings.connect(connect))).await?;
         let result = work(&client, &mut supervisor).await;
@@ -196,7 +198,9 @@ fn guarded(
             Failure::from(error).report();
         }
         result
-    })
+    });
+    // Reported here, while standard error cannot block the exit.
+    Ok(outcome.unwrap_or_else(|failure| failure.report()))
 }
 
 /// Runs a command on a runtime of one thread. Tasks of the client that are left at the end are dropped.

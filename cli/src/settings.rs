@@ -10,6 +10,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::failure::{self, Failure, Outcome, print_message};
+use crate::stderr::Stderr;
 
 /// The pause before etcd is tried again.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -76,7 +77,7 @@ impl Settings {
             1 => tracing_subscriber::filter::LevelFilter::INFO,
             _ => tracing_subscriber::filter::LevelFilter::DEBUG,
         };
-        tracing_subscriber::fmt().with_max_level(level).with_writer(std::io::stderr).with_ansi(false).init();
+        tracing_subscriber::fmt().with_max_level(level).with_writer(|| Stderr).with_ansi(false).init();
     }
 
     pub(crate) async fn connect(&self, how: Connect) -> Outcome<Client> {

@@ -1,8 +1,10 @@
 //! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what
 //! their results mean.
 
+use std::io;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +20,7 @@ use tracing_subscriber::fmt::format::debug_fn;
 use crate::failure::Outcome;
 use crate::http::{self as web, Tls};
 use crate::settings::duration;
+use crate::stderr::Stderr;
 
 /// How soon a failed check is repeated, so that a service is found soon after its start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -104,10 +107,11 @@ async fn check_url(uri: &Uri, tls: Option<&Tls>) -> Result<(), String> {
 async fn check_command(script: &str) -> Result<(), String> {
     // If the parent has set SIGCHLD to be ignored, the exit status is lost until there is a handler.
     drop(signal(SignalKind::child()));
+    let not_started = |error| format!("could not be started: {error}");
+    let group = ProcessGroup::new().map_err(not_started)?;
     let mut command = Command::new("/bin/sh");
-    command.arg("-c").arg(script).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0);
-    let mut child = command.spawn().map_err(|error| format!("could not be started: {error}"))?;
-    let group = child.id().and_then(|id| i32::try_from(id).ok()).map(ProcessGroup);
+    command.arg("-c").arg(script).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut child = command.process_group(group.id()).spawn().map_err(not_started)?;
     let (stderr, mut message) = (child.stderr.take(), Vec::new());
     let reading = async {
         if let Some(mut stderr) = stderr {
@@ -131,11 +135,26 @@ async fn check_command(script: &str) -> Result<(), String> {
 }
 
 /// The processes of one check. Dropping this kills what is left of them, also at the check's timeout.
-struct ProcessGroup(i32);
+struct ProcessGroup {
+    /// A shell that kills the group when its input ends, as it does when this program is killed.
+    leader: Child,
+}
+
+impl ProcessGroup {
+    fn new() -> io::Result<Self> {
+        let mut leader = std::process::Command::new("/bin/sh");
+        leader.args(["-c", "read _; kill -s KILL 0"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        Ok(Self { leader: leader.process_group(0).spawn()? })
+    }
+
+    fn id(&self) -> i32 {
+        self.leader.id().cast_signed()
+    }
+}
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
-        let group = -self.0;
+        let group = -self.id();
         // SAFETY: the call takes no pointer.
         if unsafe { libc::kill(group, libc::SIGKILL) } == 0 {
             // This process is a subreaper, so orphans of the check become its children.
@@ -156,5 +175,5 @@ pub(super) fn show_log() {
     });
     let log = tracing_subscriber::fmt().without_time().with_level(false).with_target(false).with_ansi(false);
     let log = log.with_env_filter("gocore_etcd_core::registry=warn,gocore_etcd_core::registry::health_check=info");
-    drop(log.fmt_fields(fields.delimited("")).with_writer(std::io::stderr).try_init());
+    drop(log.fmt_fields(fields.delimited("")).with_writer(|| Stderr).try_init());
 }

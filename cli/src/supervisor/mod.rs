@@ -15,7 +15,7 @@ pub(crate) use self::state::Verdict;
 use self::state::{Action, Event, State};
 use crate::failure::Outcome;
 use crate::guardian::{Forked, Guardian, Program, Progress};
-use crate::signals::Signals;
+use crate::signals::{Signals, set_command_running};
 
 /// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
@@ -68,6 +68,7 @@ impl Supervisor {
         withdraw: impl Future<Output = ()>,
     ) -> Outcome<Verdict> {
         let Self { guardian, signals } = self;
+        set_command_running(true);
         guardian.start(program, remaining()).await?;
         let mut state = State::default();
         let mut lost = pin!(loss);
@@ -98,6 +99,9 @@ impl Supervisor {
                     continue;
                 }
             };
+            if matches!(event, Event::Exited | Event::Ended(_)) {
+                set_command_running(false);
+            }
             for action in state.on(event) {
                 match action {
                     Action::Withdraw => is_withdrawing = true,

@@ -143,3 +143,15 @@ async fn an_empty_check_command_is_refused() {
     let refused = Shell::open().await.run(&arguments).await;
     assert!(refused.code != 0 && refused.err.contains("--check-command"), "{refused:?}");
 }
+
+#[tokio::test]
+async fn a_running_check_command_does_not_survive_the_program() {
+    let shell = Shell::open().await;
+    // The check writes to the standard output of `gocore-etcd`, which therefore ends only with all its processes.
+    let check = "exec >/proc/$PPID/fd/1; sleep 1000 & echo checking; wait";
+    let check = ["--check-command", check, "--check-timeout", "1h", "--", "sleep", "1000"];
+    let mut job = shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..]].concat());
+    assert_eq!(job.line().await, "checking");
+    Job::signal(job.pid(), libc::SIGKILL);
+    assert_eq!(job.remaining_output().await, "");
+}

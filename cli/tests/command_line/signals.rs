@@ -129,3 +129,33 @@ async fn as_process_1_it_reaps_orphans() {
     eventually(SOON, "it is reaped", async || (!fs::exists(format!("/proc/{orphan}")).unwrap()).then_some(())).await;
     assert!(job.child.try_wait().unwrap().is_none());
 }
+
+#[tokio::test]
+async fn ctrl_c_after_the_exit_of_the_command_terminates_the_program_by_sigint() {
+    let shell = Shell::open().await;
+    // What the command leaves behind gets SIGTERM once `gocore-etcd` knows of its exit, and then waits for a file.
+    let directory = tempfile::tempdir().unwrap();
+    let left = "trap 'echo left' TERM; touch ready; until [ -e end ]; do sleep 0.05; done";
+    let script = format!(r#"cd "$0"; sh -c "{left}" & until [ -e ready ]; do sleep 0.05; done"#);
+    let register = ["register", "api", "one", "10.0.0.1:80", "--grace", "1h", "--", "sh", "-c"];
+    let mut job = shell.start(&[&register[..], &[&script, directory.path().to_str().unwrap()]].concat());
+    assert_eq!(job.line().await, "left");
+    let is_gone = async || shell.client.discover("api").await.unwrap().instances.is_empty().then_some(());
+    eventually(SOON, "the exit is noticed", is_gone).await;
+    Job::signal(job.pid(), libc::SIGINT);
+    fs::write(directory.path().join("end"), "").unwrap();
+    assert_eq!(job.exited().await.signal(), Some(libc::SIGINT));
+}
+
+#[tokio::test]
+async fn a_blocked_standard_error_delays_no_restart_and_no_signal() {
+    let shell = Shell::open().await;
+    // Nothing reads the pipe. It is full when `timeout` has to end `yes`.
+    let script = "timeout 0.5 yes >&2; echo ready; exec sleep 1000";
+    let mut job = shell.start(&["lead", "boss", "--id", "me", "--", "sh", "-c", script]);
+    assert_eq!(job.line().await, "ready");
+    shell.client.kv().delete(shell.client.below(["elections"])).await.unwrap();
+    assert_eq!(job.line().await, "ready", "it leads again");
+    Job::signal(job.pid(), libc::SIGTERM);
+    assert_eq!(job.exited().await.code(), Some(128 + libc::SIGTERM));
+}

@@ -1,0 +1,70 @@
+//! Writes to standard error. While a command is supervised, a thread does that, so that a full pipe or a paused
+//! terminal delays no signal, renewal or health check.
+
+use std::io::{self, Write};
+use std::sync::mpsc::{self, Receiver, SyncSender};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use crate::signals::{block_all, set_mask};
+
+/// How many messages wait while standard error is blocked. Later ones are dropped.
+const MAX_QUEUED: usize = 1000;
+/// How long the exit waits for the queued messages.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The queue of the thread, while there is one.
+static QUEUE: Mutex<Option<SyncSender<Vec<u8>>>> = Mutex::new(None);
+
+fn queue() -> MutexGuard<'static, Option<SyncSender<Vec<u8>>>> {
+    QUEUE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Standard error. Each write must be a whole message.
+pub(crate) struct Stderr;
+
+impl Write for Stderr {
+    fn write(&mut self, message: &[u8]) -> io::Result<usize> {
+        // If standard error is closed or blocked, there is nowhere to report that.
+        match &*queue() {
+            Some(queue) => drop(queue.try_send(message.to_vec())),
+            None => drop(io::stderr().write_all(message)),
+        }
+        Ok(message.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// While this exists, writing to [`Stderr`] does not block. Dropping it waits briefly for the queued messages.
+pub(crate) struct Background {
+    /// Disconnected when the thread has written everything.
+    written: Receiver<()>,
+}
+
+impl Background {
+    /// Starts the thread, so no fork may follow. If the system provides no thread, writes block as before.
+    pub(crate) fn start() -> Self {
+        let (sender, messages) = mpsc::sync_channel::<Vec<u8>>(MAX_QUEUED);
+        let (done, written) = mpsc::channel();
+        // The thread inherits the mask, so signal handlers keep running on the main thread.
+        let mask = block_all();
+        let started = thread::Builder::new().spawn(move || {
+            messages.iter().for_each(|message| drop(io::stderr().write_all(&message)));
+            drop(done);
+        });
+        set_mask(libc::SIG_SETMASK, &mask);
+        *queue() = started.is_ok().then_some(sender);
+        Self { written }
+    }
+}
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        drop(queue().take());
+        let _ = self.written.recv_timeout(FLUSH_TIMEOUT);
+    }
+}
