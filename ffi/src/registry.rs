@@ -144,7 +144,11 @@ impl Options {
                 let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };
-            let keep = |events: Arc<Events>| check = Some(CheckCallbacks(events));
+            let keep = |events: Arc<Events>| {
+                // Its time behind other callbacks would count towards its timeout.
+                events.make_urgent();
+                check = Some(CheckCallbacks(events));
+            };
             subscribe(op, client, requests, self.check_user, call, keep)?;
         }
         Ok(Prepared { key, work, check })

@@ -89,9 +89,10 @@ class Txn {
 public:
     /// Adds a condition; all must hold.
     Txn &when(Compare compare) { return compares_.push_back(std::move(compare)), *this; }
-    /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock; then the
-    /// condition does not hold. After an empty lock, the commit is refused. A transaction may have several guards; all
-    /// must hold.
+    /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock. The
+    /// condition fails once etcd has released it: after unlock(), or shortly after the destructor, which releases it in
+    /// the background. After an empty lock, the commit is refused. A transaction may have several guards; all must
+    /// hold.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();

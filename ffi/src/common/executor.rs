@@ -45,12 +45,12 @@ impl CallbackExecutor {
         }
     }
 
-    /// As [`push`](Self::push), for a callback that reports a lost lock, leadership or lease. On the library's threads,
-    /// it runs before queued callbacks.
+    /// As [`push`](Self::push), for the report of a loss or a health check. It runs before queued callbacks.
     pub(crate) fn push_urgent(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_urgent(job),
-            CallbackExecutor::Dispatch(_) | CallbackExecutor::Own(_) => self.push(job),
+            CallbackExecutor::Dispatch(queue) => queue.push_urgent(job),
+            CallbackExecutor::Own(thread) => thread.push(job),
         }
     }
 

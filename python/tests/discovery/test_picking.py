@@ -124,6 +124,7 @@ def wrapped(error, cause):
         (EOFError(), True),
         (asyncio.IncompleteReadError(b"", 1), True),
         (OSError(errno.EHOSTUNREACH, "no route"), True),
+        (OSError("Multiple exceptions: [Errno 111] Connect call failed, [Errno 111] Connect call failed"), True),
         (socket.gaierror(-2, "unknown name"), True),
         (ssl.SSLEOFError(), True),
         (wrapped(RuntimeError("a library's own"), ConnectionResetError()), True),

@@ -32,7 +32,7 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
     until(lambda: registration.state is RegistrationState.PAUSED)
     returns.set()
     until(lambda: registration.state is RegistrationState.REGISTERED)
-    for fails in (lambda: None, lambda: 1 / 0, asynchronous):
+    for fails in (lambda: None, lambda: 1 / 0, asynchronous, ConnectionError, lambda: (False, "down")):
         health[0] = fails
         until(lambda: registration.state is RegistrationState.PAUSED)
         registration.resume()

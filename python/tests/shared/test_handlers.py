@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from gocore_etcd import Leading, Snapshot, config
+from gocore_etcd import Descriptor, Leading, RegistrationState, Snapshot, config
 from gocore_etcd._internal.shared import call, dispatch, handlers
 from gocore_etcd._internal.shared import pool as _pool
 from support.helpers import steps
@@ -194,6 +194,12 @@ def test_a_loss_is_reported_while_other_handlers_are_queued(client, full_pool, s
     with client.candidacy("k", "me", handler=states.put):
         while not isinstance(states.get(timeout=60), Leading):
             pass
+
+
+def test_a_health_check_runs_while_other_handlers_are_queued(client, full_pool):
+    instance = Descriptor("billing", "billing-1", "10.0.0.5:8080")
+    with client.register(instance, check=lambda: True, check_timeout=30, timeout=60) as registration:
+        assert registration.state is RegistrationState.REGISTERED
 
 
 def test_threads_are_added_while_all_handlers_are_blocked():

@@ -20,7 +20,11 @@ pub(super) fn for_log(reason: &str) -> String {
 
 /// Hides the user information and the query, if the word contains a URL.
 fn without_url_secrets(word: &str) -> String {
-    let Some((scheme, rest)) = word.split_once("://") else { return word.to_owned() };
+    let Some((scheme, rest)) = word.split_once("://") else {
+        // MySQL's `user:password@tcp(db:3306)/name` has no scheme.
+        let place = word.rsplit_once('@').filter(|(user, _)| user.contains(':'));
+        return place.map_or_else(|| word.to_owned(), |(_, place)| format!("{HIDDEN}@{place}"));
+    };
     // Passwords are not always escaped, so they may contain `/`, `?` and `@`.
     let (user, rest) = rest.rsplit_once('@').map_or((String::new(), rest), |(_, rest)| (format!("{HIDDEN}@"), rest));
     let place = rest.split_once('?').map_or(rest.to_owned(), |(place, _)| format!("{place}?{HIDDEN}"));

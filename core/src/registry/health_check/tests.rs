@@ -35,6 +35,7 @@ fn a_reason_has_no_credentials() {
         ("GET http://h:80/health answered 404", "GET http://h:80/health answered 404"),
         ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://***@db:5432/x today"),
         ("https://h/health?sig=s3cret&a=b failed", "https://h/health?*** failed"),
+        ("no app:s3cret@tcp(db:3306)/x for me@example.org", "no ***@tcp(db:3306)/x for me@example.org"),
         ("host=db password=s3cret user=app", "host=db password=*** user=app"),
         ("Server=db;Pwd=s3cret;Port=1", "Server=db;Pwd=***;Port=1"),
         ("{'api_key': 'a s3cret', 'é': 1}", "{'api_key': ***, 'é': 1}"),

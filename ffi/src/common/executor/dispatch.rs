@@ -13,7 +13,7 @@ use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, pool, run};
 
-/// A FIFO queue of jobs. The file descriptor `readable` is readable while the queue is not empty.
+/// A queue of jobs. The file descriptor `readable` is readable while the queue is not empty.
 pub(crate) struct Queue {
     state: Mutex<State>,
     /// The file descriptor that the application polls.
@@ -47,12 +47,21 @@ impl Queue {
     }
 
     pub(super) fn push(&self, job: Job) {
+        self.insert(job, VecDeque::push_back);
+    }
+
+    /// Queues a job before the others.
+    pub(super) fn push_urgent(&self, job: Job) {
+        self.insert(job, VecDeque::push_front);
+    }
+
+    fn insert(&self, job: Job, push: fn(&mut VecDeque<Job>, Job)) {
         let mut state = self.lock();
         if state.abandoned {
             drop(state);
             return pool::push(job);
         }
-        state.jobs.push_back(job);
+        push(&mut state.jobs, job);
         if state.jobs.len() == 1 {
             self.set_readable();
         }
@@ -173,5 +182,28 @@ impl Queue {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, mpsc};
+
+    use super::super::CallbackExecutor;
+    use super::*;
+
+    #[test]
+    fn an_urgent_job_runs_before_those_that_are_queued() {
+        let (queue, (ran, order)) = (Arc::new(Queue::new("test").expect("a queue")), mpsc::channel());
+        let executor = CallbackExecutor::Dispatch(Arc::clone(&queue));
+        let job = |name| -> Job {
+            let ran = ran.clone();
+            Box::new(move || ran.send(name).expect("received"))
+        };
+        executor.push(job("first"));
+        executor.push(job("second"));
+        executor.push_urgent(job("loss"));
+        assert_eq!(queue.dispatch(0, Limit::Default), 3);
+        assert_eq!(order.try_iter().collect::<Vec<_>>(), ["loss", "first", "second"]);
     }
 }

@@ -53,7 +53,7 @@ struct State {
     /// Whether [`Events::wake`] was called since the last callback began.
     woken: bool,
     cancelled: bool,
-    /// Whether its events may report a loss.
+    /// Whether its callbacks run before others that are queued.
     is_urgent: bool,
     /// `user_free` has returned.
     over: bool,
@@ -92,7 +92,7 @@ impl Events {
         &self.cancelled
     }
 
-    /// Lets its callbacks run before others that are queued, because they report losses.
+    /// Lets its callbacks run before others that are queued, as those of losses and health checks must.
     pub(crate) fn make_urgent(&self) {
         self.lock().is_urgent = true;
     }

@@ -1,8 +1,8 @@
 //! Threads for callbacks, as many as are busy at once. They do no I/O and never wait for the library's other threads.
 //!
 //! Each job gets an idle thread or a new one, so that a slow callback delays no other. Beyond [`MAX_EAGER_THREADS`],
-//! a thread is only added while no callback returns, or to report a lost lock, leadership or lease. Idle threads end
-//! after a while.
+//! a thread is only added while no callback returns, or for an urgent job: the report of a loss, or a health check. Idle
+//! threads end after a while.
 //!
 //! As long as a callback may still come, one thread stays, so that the callback can run even if the system provides no
 //! more threads.
@@ -121,7 +121,7 @@ pub(super) fn push(job: Job) {
     pool.filled.notify_one();
 }
 
-/// Queues a job that reports a loss. It runs before the queued jobs, and does not wait for a busy thread.
+/// Queues a job that runs before the queued jobs, and does not wait for a busy thread.
 pub(super) fn push_urgent(job: Job) {
     let pool = POOL.get();
     let mut state = pool.lock();

@@ -127,6 +127,9 @@ def is_failure(error: BaseException) -> bool:
         return True
     if isinstance(error, OSError) and error.errno in UNREACHABLE:
         return True
+    # asyncio raises this without a cause if it cannot connect to any address of a name.
+    if type(error) is OSError and str(error).startswith("Multiple exceptions: "):
+        return True
     # Only modules that were imported can have raised it.
     for module, names in FAILURES.items():
         if any(isinstance(error, getattr(sys.modules.get(module), name, ())) for name in names):

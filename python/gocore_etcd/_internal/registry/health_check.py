@@ -46,7 +46,10 @@ class HealthCheck:
             return None
         connected = client._connected(OP)  # noqa: SLF001
         check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
-        Subscription(Events(client, "registration.check", lambda: requests, same), self._run, runner).begin()
+        events = Events(client, "registration.check", lambda: requests, same)
+        # Its time behind other handlers would count towards its timeout.
+        events.is_urgent = True
+        Subscription(events, self._run, runner).begin()
         return check
 
     def _call(self) -> object:
@@ -62,6 +65,11 @@ class HealthCheck:
 
 def failure_of(result: object) -> str | None:
     """Return why this result is a failure; None if it is not."""
+    # These two are true values, but mean a failure.
+    if isinstance(result, Exception):
+        return f"it returned {_described(result)}"
+    if isinstance(result, tuple) and result and result[0] is False:
+        return "it returned a tuple that starts with False"
     if decision(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"
@@ -69,4 +77,8 @@ def failure_of(result: object) -> str | None:
 
 def raised(error: Exception) -> str:
     """Describe an exception of the function. The core removes credentials."""
-    return f"it raised {type(error).__name__}: {error}".encode(errors="replace").decode()
+    return f"it raised {_described(error)}"
+
+
+def _described(error: Exception) -> str:
+    return f"{type(error).__name__}: {error}".encode(errors="replace").decode()

@@ -40,7 +40,7 @@ MAX_WAITING_THREADS: Final = 4
 class Pool:
     """Daemon threads for handlers. A job that finds no idle thread starts one, so a slow handler does not delay others.
 
-    Beyond ``MAX_EAGER_THREADS``, a thread is only added while no job returns, or to report a lost lock or lease.
+    Beyond ``MAX_EAGER_THREADS``, a thread is only added while no job returns, or for an urgent job.
 
     One thread never ends. If the system provides no more threads, jobs wait for it or for another to become idle.
     """
