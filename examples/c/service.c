@@ -4,6 +4,7 @@
 #include <gocore_etcd.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define TRY(call) if ((call) != GOCORE_ETCD_STATUS_OK) return fprintf(stderr, "%s\n", gocore_etcd_error_message(err)), 1
@@ -25,8 +26,10 @@ int main(int argc, char **argv)
     gocore_etcd_config_manager *manager;
     TRY(gocore_etcd_config_manager_new(&setup, NULL, NULL, NULL, &manager, &err));
     TRY(gocore_etcd_config_manager_parse_args(manager, &argc, argv, flags, 1, &help, &err));
+    if (argc > 1 && strcmp(argv[1], "--help") == 0)
+        return printf("usage: %s [FLAGS]\n%s", argv[0], help), 0;
     if (argc > 1)
-        return printf("usage: %s [FLAGS]\n%s", argv[0], help), 1;
+        return fprintf(stderr, "unknown argument %s; --help lists the flags\n", argv[1]), 2;
     TRY(gocore_etcd_config_manager_read(manager, 0, &err));
     const gocore_etcd_config_snapshot *settings = gocore_etcd_config_manager_snapshot(manager);
     int64_t port;

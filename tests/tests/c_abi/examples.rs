@@ -172,8 +172,11 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
     let server = Server::plain().await;
     let (directory, client) = (tempfile::tempdir().expect("a directory"), server.client().await);
     let program = compile(&root().join("examples/c/service.c").to_string_lossy());
-    let help = Command::new(&program).args(["--server.port=1", "--help"]).output().expect("it runs").stdout;
-    assert!(String::from_utf8_lossy(&help).contains("the port to serve on (default: 8080)"));
+    let help = Command::new(&program).args(["--server.port=1", "--help"]).output().expect("it runs");
+    assert!(help.status.success());
+    assert!(String::from_utf8_lossy(&help.stdout).contains("the port to serve on (default: 8080)"));
+    let refused = Command::new(&program).arg("--prot").output().expect("it runs");
+    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--prot"));
     let mut command = Command::new(program);
     command.args(["--etcd", &server.endpoint(), "--server.port", "9000"]).current_dir(directory.path());
     command.env("BILLING_CHECK", "200ms");
