@@ -8,11 +8,11 @@ use zeroize::Zeroizing;
 
 use crate::cache::Cache;
 use crate::client_config::ClientConfig;
-use crate::contender::ContenderQueue;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::{GetBatcher, KvClient, Range};
 use crate::lease_client::LeaseClient;
+use crate::lock_queue::ContenderQueue;
 use crate::publisher::Publishers;
 use crate::session::Sessions;
 use crate::tasks::Tasks;

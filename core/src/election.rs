@@ -21,10 +21,10 @@
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::contender::{AcquireRequest, Mode};
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
+use crate::lock_queue::{AcquireRequest, Mode};
 use crate::monitoring::Kind;
 use crate::time::Deadline;
 

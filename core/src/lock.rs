@@ -15,11 +15,11 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::contender::{AcquireRequest, Mode, Owner};
 use crate::error::Result;
 use crate::keyspace;
 use crate::kv_client::{Guard, PutOptions};
 use crate::lease_client::Ttl;
+use crate::lock_queue::{AcquireRequest, Mode, Owner};
 use crate::loss_reason::LossReason;
 use crate::monitoring::Kind;
 use crate::time::Deadline;

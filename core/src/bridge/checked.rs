@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::contender::Contender;
 use crate::descriptor::Descriptor;
 use crate::discovery::Instances;
 use crate::election::Leadership;
@@ -15,6 +14,7 @@ use crate::kv::{Kv, Publication, PublishOptions};
 use crate::kv_client::{self, Range, Txn};
 use crate::lock::job::{Job, OnceOptions, Run};
 use crate::lock::{Lock, LockOptions};
+use crate::lock_queue::Contender;
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
 
 /// Returns the range if it is valid.

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::{Leader, Observation, check_identity};
 use crate::client::Client;
-use crate::contender::Owner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Guard, PutOptions};
+use crate::lock_queue::Owner;
 use crate::loss_reason::LossReason;
 use crate::sync::locked;
 use crate::time::Deadline;

@@ -13,10 +13,10 @@
 use std::time::{Duration, SystemTime};
 
 use crate::client::Client;
-use crate::contender::{AcquireRequest, Mode};
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
+use crate::lock_queue::{AcquireRequest, Mode};
 use crate::monitoring::Kind;
 use crate::time::{Backoff, Deadline, wall_clock};
 

@@ -19,7 +19,7 @@ const PARALLEL_PROGRAMS: usize = 3;
 /// How many tests of each of them run at the same time.
 const THREADS: &str = "4";
 /// The programs that take longest. They start first.
-const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "interop", "contender"];
+const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "interop", "lock"];
 
 /// The examples in the documentation. Cargo compiles them when they run.
 const DOC: &str = "--doc";

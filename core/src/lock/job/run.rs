@@ -7,9 +7,9 @@ use std::time::SystemTime;
 
 use super::record::{End, Record, time};
 use super::store::{JobStore, Written};
-use crate::contender::Owner;
 use crate::error::Result;
 use crate::lock::Lock;
+use crate::lock_queue::Owner;
 use crate::time::BootTime;
 
 /// How many characters of the reason for a failure are stored.

@@ -2,10 +2,10 @@
 
 use super::record::Record;
 use crate::client::Client;
-use crate::contender::Owner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
 use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
+use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 

@@ -93,14 +93,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "entry-not-withdrawn",
         scenario: "healthy",
-        file: "contender/queue_entry.rs",
+        file: "lock_queue/queue_entry.rs",
         old: "if self.presence == Presence::Absent {\n            return;",
         new: "if self.presence == Presence::Absent || MUTATED {\n            return;",
     },
     Mutation {
         name: "fence-not-checked",
         scenario: "late",
-        file: "contender/queue_entry/entering.rs",
+        file: "lock_queue/queue_entry/entering.rs",
         old: "Cmp::Equal, fence",
         new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { 0 } else { fence }",
     },
@@ -218,7 +218,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "name-free-before-its-key-is-gone",
         scenario: "lock",
-        file: "contender/queue_entry.rs",
+        file: "lock_queue/queue_entry.rs",
         old: "let withdrawal =",
         new: "let name = (!MUTATED).then_some(name); let withdrawal =",
     },
@@ -232,7 +232,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "old-identity-comes-back",
         scenario: "late",
-        file: "contender/owner/writes.rs",
+        file: "lock_queue/owner/writes.rs",
         old: "Cmp::Equal, *seen",
         new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { 0 } else { *seen }",
     },
@@ -246,7 +246,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "one-permit-too-many",
         scenario: "shared",
-        file: "contender/mode.rs",
+        file: "lock_queue/mode.rs",
         old: "=> limit as usize,",
         new: "=> limit as usize + usize::from(MUTATED),",
     },
@@ -260,14 +260,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "own-key-not-watched",
         scenario: "healthy",
-        file: "contender/owner.rs",
+        file: "lock_queue/owner.rs",
         old: "sleep(WATCH_DELAY)",
         new: "sleep(if MUTATED { Duration::MAX } else { WATCH_DELAY })",
     },
     Mutation {
         name: "owner-without-a-lease",
         scenario: "loss",
-        file: "contender/owner.rs",
+        file: "lock_queue/owner.rs",
         old: "if !lease.is_held()",
         new: "if !lease.is_held() && !MUTATED",
     },
@@ -288,7 +288,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "reader-ignores-a-writer",
         scenario: "shared",
-        file: "contender/mode.rs",
+        file: "lock_queue/mode.rs",
         old: "Some(writer) =>",
         new: "Some(_) if self == Self::Shared && MUTATED => Vec::new(), Some(writer) =>",
     },
@@ -345,14 +345,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "turn-not-confirmed",
         scenario: "healthy",
-        file: "contender/queue_entry/turn.rs",
+        file: "lock_queue/queue_entry/turn.rs",
         old: "someone_left = true;",
         new: "if MUTATED { return Ok(()); } someone_left = true;",
     },
     Mutation {
         name: "unlock-without-a-delete",
         scenario: "healthy",
-        file: "contender/queue_entry.rs",
+        file: "lock_queue/queue_entry.rs",
         old: "let result = kv_client.commit(",
         new: "if MUTATED { self.presence = Presence::Absent; return Ok(true); } let result = kv_client.commit(",
     },
@@ -366,7 +366,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "write-of-an-owner-not-guarded",
         scenario: "healthy",
-        file: "contender/owner/writes.rs",
+        file: "lock_queue/owner/writes.rs",
         old: "Txn::new().guarded_by(self.guard())",
         new: "(if MUTATED { Txn::new() } else { Txn::new().guarded_by(self.guard()) })",
     },

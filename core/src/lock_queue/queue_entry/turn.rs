@@ -3,12 +3,12 @@
 use std::convert::Infallible;
 
 use super::{Entered, QueueEntry};
-use crate::contender::AcquireRequest;
-use crate::contender::blockers::BlockerWatches;
-use crate::contender::queue::{are_predecessors, blockers, count_before};
-use crate::contender::withdrawal::{MAX_PAUSE, MIN_PAUSE};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient, Op, OpResult, Range, Txn, TxnResult};
+use crate::lock_queue::AcquireRequest;
+use crate::lock_queue::blockers::BlockerWatches;
+use crate::lock_queue::queue::{are_predecessors, blockers, count_before};
+use crate::lock_queue::withdrawal::{MAX_PAUSE, MIN_PAUSE};
 use crate::time::Backoff;
 use crate::transport::CallKind;
 

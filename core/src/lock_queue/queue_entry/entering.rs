@@ -1,11 +1,11 @@
 //! Enters a queue: puts the contender's key once, also if responses are lost.
 
 use super::{Entered, QueueEntry};
-use crate::contender::AcquireRequest;
-use crate::contender::withdrawal::Presence;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
 use crate::lease_client::UNKNOWN;
+use crate::lock_queue::AcquireRequest;
+use crate::lock_queue::withdrawal::Presence;
 use crate::session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
