@@ -16,6 +16,7 @@ use super::setup::{SavedDefaults, Settings, Setup};
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
+use super::upper_values::check_copied_secrets;
 use crate::config::document::Document;
 use crate::config::edit::{Edit, blind_leaf_edits, leaf_edits, own, without};
 use crate::config::flatten::check;
@@ -192,7 +193,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     }
 
     /// As [`Engine::write`], for a document that was made from `given`, and not from the configuration in force now. If
-    /// `is_strict`, it is also a conflict if somebody else has stored the same new value.
+    /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and the former value of an
+    /// overlay counts as a change by the program.
     ///
     /// # Errors
     /// See [`Engine::write`].
@@ -205,8 +207,20 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             self.0.load_all(MissingBase::Leave).await
         };
         loaded.map_err(|error| error.with_op(WRITE))?;
-        let (given, wanted, settings) = (&given.0, document.nested(), self.settings());
+        let (given, settings) = (&given.0, self.settings());
         let upper = self.0.layers().upper(&given.merged, &settings.overrides.written()).values();
+        let wanted = &mut document.nested().clone();
+        if !is_strict {
+            let paths = self.0.former_values().remove_from(wanted, &given.document, &upper)?;
+            if !paths.is_empty() {
+                tracing::warn!(
+                    name = settings.name,
+                    ?paths,
+                    "former values of an overlay are not stored; `update` would"
+                );
+            }
+        }
+        let copied = check_copied_secrets(wanted, &given.document, &upper, &self.0.layers().base().values());
         let mut whole = own(wanted, &given.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
@@ -226,6 +240,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let foreign = settings.foreign(&given.merged, given.base.as_deref());
         let candidate =
             Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
+        copied?;
         // A higher layer may hide a wrong value from the candidate.
         let mut written = (*document.written()).clone();
         settings.conform(&mut written);
