@@ -79,6 +79,13 @@ fn pauses_grow_and_stay_short() {
 }
 
 /// What happens to the newest attempt.
+#[test]
+fn a_repeatable_write_whose_attempt_was_dropped_may_have_been_applied() {
+    let mut policy = policy_with_one_attempt(CallKind::Repeatable);
+    assert_eq!(policy.silent(1, true), RetryDecision::Start);
+    assert!(policy.maybe_applied(0));
+}
+
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Fails(SendOutcome, RetryAction),
