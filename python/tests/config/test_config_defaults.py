@@ -274,7 +274,7 @@ class Database(pydantic.BaseModel):
 
 
 class Service(BaseSettings):
-    model_config = {"env_prefix": "APP_", "env_nested_delimiter": "__"}  # noqa: RUF012 - pydantic's own attribute
+    model_config = {"env_prefix": "APP_", "env_nested_delimiter": "__"}
     port: int = 80
     db: Database = Database()
     replicas: list[Database] = []
