@@ -11,9 +11,9 @@ use gocore_etcd_core::{Client, Job, OnceOptions};
 use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
-use crate::exclusive::{Times, lock_lost, token_variable};
 use crate::failure::{self, Failure, Outcome, print_message};
 use crate::guardian::{Options, Program};
+use crate::lock_and_lead::{Times, lock_lost, token_variable};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
 use crate::supervisor::{Supervisor, Verdict};

@@ -12,7 +12,6 @@ mod config;
 mod contenders;
 mod discover;
 mod escape;
-mod exclusive;
 mod failure;
 mod guardian;
 mod http;
@@ -20,6 +19,7 @@ mod http;
 mod init;
 mod jobs;
 mod leader;
+mod lock_and_lead;
 mod locks;
 mod output;
 mod register;
@@ -67,8 +67,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    Lock(exclusive::LockArguments),
-    Lead(exclusive::LeadArguments),
+    Lock(lock_and_lead::LockArguments),
+    Lead(lock_and_lead::LeadArguments),
     Once(jobs::OnceArguments),
     Register(register::Arguments),
     /// List the names of all services

@@ -70,7 +70,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_candidacy_resign_async(handle_.get(), timeout.for_request(), callback...,
                                                       detail::Slot(error));
         });
@@ -82,11 +82,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     void resign(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return resign(timeout, error); });
+        detail::or_throw([&](Error &error) { return resign(timeout, error); });
     }
     template <typename Handler> void resign_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return resign_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return resign_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

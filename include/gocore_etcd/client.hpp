@@ -66,13 +66,13 @@ public:
     /// may use it. Empty on an error.
     static std::optional<Client> connect(const Config &config, const std::string &cache_dir, Error &error) noexcept
     {
-        return detail::contained(error, [&] { return connect_with(config, {cache_dir, {}, {}}, error); });
+        return detail::catch_oom(error, [&] { return connect_with(config, {cache_dir, {}, {}}, error); });
     }
     /// Connects to etcd, with further settings. Empty on an error.
     static std::optional<Client> connect_with(const Config &config, const ConnectOptions &options,
                                               Error &error) noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_client *client = nullptr;
             const detail::PlainConfig plain(config, options, error);
             if (!error)
@@ -107,7 +107,7 @@ public:
     /// Replaces the user's password, as gocore_etcd_client_set_password describes it. False on an error.
     bool set_password(const std::string &password, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const char *const text = detail::text(password, "invalid argument: password: must not contain NUL", error);
             return !error &&
                    gocore_etcd_client_set_password(handle_.get(), text, detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
@@ -134,7 +134,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool close_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_client_close_async(handle_.get(), timeout.for_wait(), callback..., detail::Slot(error));
         });
     }
@@ -147,47 +147,47 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static Client connect(const Config &config)
     {
-        return *detail::thrown([&](Error &error) { return connect(config, error); });
+        return *detail::or_throw([&](Error &error) { return connect(config, error); });
     }
     static Client connect(const Config &config, const std::string &cache_dir)
     {
-        return *detail::thrown([&](Error &error) { return connect(config, cache_dir, error); });
+        return *detail::or_throw([&](Error &error) { return connect(config, cache_dir, error); });
     }
     static Client connect_with(const Config &config, const ConnectOptions &options)
     {
-        return *detail::thrown([&](Error &error) { return connect_with(config, options, error); });
+        return *detail::or_throw([&](Error &error) { return connect_with(config, options, error); });
     }
     void set_password(const std::string &password) const
     {
-        detail::thrown([&](Error &error) { return set_password(password, error); });
+        detail::or_throw([&](Error &error) { return set_password(password, error); });
     }
     std::string key(const std::vector<std::string> &parts) const
     {
-        return detail::thrown([&](Error &error) { return key(parts, error); });
+        return detail::or_throw([&](Error &error) { return key(parts, error); });
     }
     Range below(const std::vector<std::string> &parts) const
     {
-        return detail::thrown([&](Error &error) { return below(parts, error); });
+        return detail::or_throw([&](Error &error) { return below(parts, error); });
     }
     std::string status_json() const
     {
-        return detail::thrown([&](Error &error) { return status_json(error); });
+        return detail::or_throw([&](Error &error) { return status_json(error); });
     }
     std::string metrics() const
     {
-        return detail::thrown([&](Error &error) { return metrics(error); });
+        return detail::or_throw([&](Error &error) { return metrics(error); });
     }
     size_t dispatch(size_t max = 0, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return dispatch(max, timeout, error); });
+        return detail::or_throw([&](Error &error) { return dispatch(max, timeout, error); });
     }
     void close(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return close(timeout, error); });
+        detail::or_throw([&](Error &error) { return close(timeout, error); });
     }
     template <typename Handler> void close_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return close_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return close_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 
@@ -195,7 +195,7 @@ private:
     /// Returns the string of the C function `read`.
     template <typename Read> std::string string_from(Read &&read, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             char *text = nullptr;
             read(handle_.get(), &text, detail::Slot(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
@@ -206,7 +206,7 @@ private:
     template <typename Join>
     std::string joined(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             std::vector<const char *> given;
             for (const std::string &part : parts)
                 given.push_back(detail::text(part, "invalid argument: parts: must not contain NUL", error));

@@ -20,7 +20,7 @@ public:
     /// The members, sorted by name. Needs a quorum. Empty on an error.
     std::vector<Member> members(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_member_listing *result = nullptr;
             gocore_etcd_cluster_members(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
@@ -33,7 +33,7 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
+        return detail::copy_async<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
                                  detail::copied_members>(std::forward<Handler>(handler), error, start);
     }
     /// The status of each member, sorted by name. Works without a quorum. The members are asked at the client's
@@ -41,7 +41,7 @@ public:
     /// until the timeout. Empty on an error.
     std::vector<MemberStatus> status(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_member_listing *result = nullptr;
             gocore_etcd_cluster_status(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
@@ -54,7 +54,7 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_cluster_status_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::vector<MemberStatus>, gocore_etcd_member_listing,
+        return detail::copy_async<std::vector<MemberStatus>, gocore_etcd_member_listing,
                                  gocore_etcd_member_listing_free, detail::copied_status>(
             std::forward<Handler>(handler), error, start);
     }
@@ -71,7 +71,7 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_cluster_revision_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::counted<int64_t>(std::forward<Handler>(handler), error, start);
+        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
     }
     /// Removes the history before a revision, for all keys of all users. It is not an error if that history was removed
     /// already. False on an error. The handler of compact_async is `handler(Error)`.
@@ -87,7 +87,7 @@ public:
             return gocore_etcd_cluster_compact_async(client_, before, timeout.for_request(), callback...,
                                                      detail::Slot(error));
         };
-        return detail::completed(std::forward<Handler>(handler), error, start);
+        return detail::call_async(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.
@@ -99,35 +99,35 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::vector<Member> members(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return members(timeout, error); });
+        return detail::or_throw([&](Error &error) { return members(timeout, error); });
     }
     template <typename Handler> void members_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return members_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return members_async(timeout, std::forward<Handler>(handler), error); });
     }
     std::vector<MemberStatus> status(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return status(timeout, error); });
+        return detail::or_throw([&](Error &error) { return status(timeout, error); });
     }
     template <typename Handler> void status_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return status_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return status_async(timeout, std::forward<Handler>(handler), error); });
     }
     int64_t revision(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return revision(timeout, error); });
+        return detail::or_throw([&](Error &error) { return revision(timeout, error); });
     }
     template <typename Handler> void revision_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return revision_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return revision_async(timeout, std::forward<Handler>(handler), error); });
     }
     void compact(int64_t before, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return compact(before, timeout, error); });
+        detail::or_throw([&](Error &error) { return compact(before, timeout, error); });
     }
     template <typename Handler> void compact_async(int64_t before, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return compact_async(before, timeout, std::forward<Handler>(handler), error);
         });
     }

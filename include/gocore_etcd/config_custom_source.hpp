@@ -76,7 +76,7 @@ inline int32_t save_custom(void *data, const char *json, char *why, size_t why_l
 inline gocore_etcd_config_source *open_custom(std::shared_ptr<CustomSource> custom, const CustomSourceOptions &options,
                                               Error &error) noexcept
 {
-    return contained(error, [&] {
+    return catch_oom(error, [&] {
         gocore_etcd_config_custom_source plain = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
         if (!options.name.empty())
             plain.name = text(options.name, "invalid argument: options.name: must not contain NUL", error);

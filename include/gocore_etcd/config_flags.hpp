@@ -34,7 +34,7 @@ namespace detail {
 inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const char *const *argv,
                             const std::vector<Flag> &flags, Error &error) noexcept
 {
-    return contained(error, [&] {
+    return catch_oom(error, [&] {
         const char *refusal = "invalid argument: flags: must not contain NUL";
         std::vector<gocore_etcd_config_flag> plain;
         for (const Flag &flag : flags)

@@ -231,7 +231,7 @@ public:
     static std::optional<ConfigManager> create(const ConfigManagerSettings &settings,
                                                const std::string &environment_prefix, Error &error) noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainSettings plain(settings, environment_prefix, error);
             gocore_etcd_config_manager *manager = nullptr;
             if (error)
@@ -260,7 +260,7 @@ public:
     /// The active configuration. Before the first read, the defaults. Never waits. Empty on an error.
     std::string get(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::Text json(
                 detail::or_error(gocore_etcd_config_manager_get(handle_.get()), handle_.get(), error));
             return std::string(detail::view(json.get()));
@@ -269,7 +269,7 @@ public:
     /// The same configuration, with typed values: `snapshot().get<int>("server.port")`. Empty on an error.
     ConfigSnapshot snapshot(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             return ConfigSnapshot({detail::or_error(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error),
                                    gocore_etcd_config_snapshot_free});
         });
@@ -291,7 +291,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool read_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_read_async(handle_.get(), timeout.for_request(), callback...,
                                                          detail::Slot(error));
         });
@@ -308,7 +308,7 @@ public:
     bool write_async(const std::string &json, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const char *document = detail::json_text(json, error);
-        return document != nullptr && detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return document != nullptr && detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
                    return gocore_etcd_config_manager_write_async(handle_.get(), document, timeout.for_request(),
                                                                  callback..., detail::Slot(error));
                });
@@ -339,9 +339,9 @@ public:
                                                               gocore_etcd_config_draft *draft) {
             detail::UserData<Both>::of(data).changer(json, draft);
         };
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             Both both{{std::forward<Change>(change)}, std::forward<Handler>(handler)};
-            return detail::completed(std::move(both), error, [&](auto... callback) {
+            return detail::call_async(std::move(both), error, [&](auto... callback) {
                 return gocore_etcd_config_manager_update_async(handle_.get(), changes, timeout.for_request(),
                                                                callback..., detail::Slot(error));
             });
@@ -357,7 +357,7 @@ public:
     /// As start_watch, without blocking; see read_async.
     template <typename Handler> bool start_watch_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_start_watch_async(handle_.get(), timeout.for_request(), callback...,
                                                                 detail::Slot(error));
         });
@@ -403,7 +403,7 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_error_callback callback = [](void *data, const gocore_etcd_error *problem) {
             const Error copy(gocore_etcd_error_clone(problem));
-            detail::guarded([&] { Data::of(data)(copy); });
+            detail::run_handler([&] { Data::of(data)(copy); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_config_manager_on_error(handle_.get(), callback, given..., detail::Slot(error));
@@ -427,11 +427,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigManager create(const ConfigManagerSettings &settings)
     {
-        return *detail::thrown([&](Error &error) { return create(settings, error); });
+        return *detail::or_throw([&](Error &error) { return create(settings, error); });
     }
     static ConfigManager create(const ConfigManagerSettings &settings, const std::string &environment_prefix)
     {
-        return *detail::thrown([&](Error &error) { return create(settings, environment_prefix, error); });
+        return *detail::or_throw([&](Error &error) { return create(settings, environment_prefix, error); });
     }
     template <typename Change> void update(Change &&change, Timeout timeout = {}) const
     {
@@ -444,64 +444,66 @@ public:
                 return {};
             }
         };
-        detail::thrown([&](Error &error) { return update(remembering, timeout, error); });
+        detail::or_throw([&](Error &error) { return update(remembering, timeout, error); });
         if (exception)
             std::rethrow_exception(exception);
     }
     std::string get() const
     {
-        return detail::thrown([&](Error &error) { return get(error); });
+        return detail::or_throw([&](Error &error) { return get(error); });
     }
     ConfigSnapshot snapshot() const
     {
-        return detail::thrown([&](Error &error) { return snapshot(error); });
+        return detail::or_throw([&](Error &error) { return snapshot(error); });
     }
     Arguments parse_args(int argc, const char *const *argv, const std::vector<Flag> &flags = {}) const
     {
-        return detail::thrown([&](Error &error) { return parse_args(argc, argv, flags, error); });
+        return detail::or_throw([&](Error &error) { return parse_args(argc, argv, flags, error); });
     }
     void read(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return read(timeout, error); });
+        detail::or_throw([&](Error &error) { return read(timeout, error); });
     }
     template <typename Handler> void read_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return read_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return read_async(timeout, std::forward<Handler>(handler), error); });
     }
     void write(const std::string &json, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return write(json, timeout, error); });
+        detail::or_throw([&](Error &error) { return write(json, timeout, error); });
     }
     template <typename Handler> void write_async(const std::string &json, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return write_async(json, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return write_async(json, timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Change, typename Handler>
     void update_async(Change &&change, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return update_async(std::forward<Change>(change), timeout, std::forward<Handler>(handler), error);
         });
     }
     void start_watch(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return start_watch(timeout, error); });
+        detail::or_throw([&](Error &error) { return start_watch(timeout, error); });
     }
     template <typename Handler> void start_watch_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return start_watch_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return start_watch_async(timeout, std::forward<Handler>(handler), error); });
     }
     void stop_watch(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return stop_watch(timeout, error); });
+        detail::or_throw([&](Error &error) { return stop_watch(timeout, error); });
     }
     template <typename Handler> Subscription on_change(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
     }
     template <typename Handler> Subscription on_error(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_error(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_error(std::forward<Handler>(handler), error); });
     }
 #endif
 

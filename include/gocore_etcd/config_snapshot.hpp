@@ -87,7 +87,7 @@ public:
     /// A snapshot of a document, such as the one that a validator or a handler has received. Empty on an error.
     static ConfigSnapshot parse(std::string_view json, Error &error) noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const std::string copy(json);
             gocore_etcd_config_snapshot *snapshot = nullptr;
             if (detail::json_text(copy, error) != nullptr)
@@ -100,7 +100,7 @@ public:
     /// error is MALFORMED if the value does not fit T, and NOT_FOUND if there is none and T is not optional.
     template <typename T> T get(const std::string &path, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const bool is_valid = detail::text(path, "invalid argument: path: must not contain NUL", error) != nullptr;
             return is_valid ? detail::value_at<T>(handle_.get(), path, error) : T();
         });
@@ -109,11 +109,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigSnapshot parse(std::string_view json)
     {
-        return detail::thrown([&](Error &error) { return parse(json, error); });
+        return detail::or_throw([&](Error &error) { return parse(json, error); });
     }
     template <typename T> T get(const std::string &path) const
     {
-        return detail::thrown([&](Error &error) { return get<T>(path, error); });
+        return detail::or_throw([&](Error &error) { return get<T>(path, error); });
     }
 #endif
 

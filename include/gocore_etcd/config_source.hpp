@@ -139,7 +139,7 @@ inline const char *config_name(const std::string &name, Error &error) noexcept
 /// A string that a C function returned, and that must be freed.
 using Text = Handle<char, gocore_etcd_string_free>;
 
-/// As started, for a call that loads a document. The handler receives a ConfigDocument and the error.
+/// As start_async, for a call that loads a document. The handler receives a ConfigDocument and the error.
 template <typename Handler, typename Start> bool loaded(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
@@ -150,9 +150,9 @@ template <typename Handler, typename Start> bool loaded(Handler &&handler, Error
         ConfigDocument document;
         if (!attempt([&] { document = {std::string(view(json)), revision}; }))
             problem = out_of_memory(false);
-        guarded([&] { Data::of(data)(std::move(document), std::move(problem)); });
+        run_handler([&] { Data::of(data)(std::move(document), std::move(problem)); });
     };
-    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
 } // namespace detail
@@ -199,7 +199,7 @@ public:
     /// one only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
     ConfigDocument load(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             char *json = nullptr;
             ConfigDocument document;
             gocore_etcd_config_source_load(handle_.get(), timeout.for_request(), &json, &document.revision,
@@ -222,7 +222,7 @@ public:
     /// is ignored. Empty on an error.
     std::vector<std::string> warnings(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             char *lines = nullptr;
             gocore_etcd_config_source_warnings(handle_.get(), timeout.for_request(), &lines, detail::Slot(error));
             const detail::Text held(lines);
@@ -255,7 +255,7 @@ public:
             return gocore_etcd_config_source_save_async(handle_.get(), document, &*plain, options.timeout.for_request(),
                                                         given..., detail::Slot(error));
         };
-        return document != nullptr && detail::counted<int64_t>(std::forward<Handler>(handler), error, start);
+        return document != nullptr && detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
     }
     /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
     /// 1.10.
@@ -274,7 +274,7 @@ public:
                          Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
-        return plain && detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
             return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*plain,
                                                              options.timeout.for_request(), given...,
                                                              detail::Slot(error));
@@ -284,7 +284,7 @@ public:
     /// for a file, as are load_version, rollback and forget_history.
     std::vector<ConfigVersion> history(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_config_history *found = nullptr;
             gocore_etcd_config_source_history(handle_.get(), timeout.for_request(), &found, detail::Slot(error));
             const detail::Handle<gocore_etcd_config_history, gocore_etcd_config_history_free> held(found);
@@ -298,7 +298,7 @@ public:
             return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), given...,
                                                            detail::Slot(error));
         };
-        return detail::copied_to<std::vector<ConfigVersion>, gocore_etcd_config_history,
+        return detail::copy_async<std::vector<ConfigVersion>, gocore_etcd_config_history,
                                  gocore_etcd_config_history_free, detail::copied_versions>(
             std::forward<Handler>(handler), error, start);
     }
@@ -306,7 +306,7 @@ public:
     /// is unknown, was pruned, or is a deletion; MALFORMED for a damaged one.
     ConfigDocument load_version(int64_t version, Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             char *json = nullptr;
             gocore_etcd_config_source_load_version(handle_.get(), version, timeout.for_request(), &json,
                                                    detail::Slot(error));
@@ -340,7 +340,7 @@ public:
                         Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
-        return plain && detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
             return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*plain,
                                                             options.timeout.for_request(), given...,
                                                             detail::Slot(error));
@@ -356,7 +356,7 @@ public:
     template <typename Handler>
     bool forget_history_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... given) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... given) {
             return gocore_etcd_config_source_forget_history_async(handle_.get(), timeout.for_request(), given...,
                                                                   detail::Slot(error));
         });
@@ -370,7 +370,7 @@ public:
         const gocore_etcd_config_watch_callback callback = [](void *data, const gocore_etcd_config_change *change,
                                                               const gocore_etcd_error *problem) {
             std::optional<ConfigChange> kept = detail::taken_as<ConfigChange>(gocore_etcd_config_change_clone(change));
-            detail::guarded([&] { Data::of(data)(std::move(kept), Error(gocore_etcd_error_clone(problem))); });
+            detail::run_handler([&] { Data::of(data)(std::move(kept), Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_config_source_watch(handle_.get(), callback, given..., detail::Slot(error));
@@ -393,94 +393,95 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     static ConfigSource file(const std::string &path, const std::string &name)
     {
-        return *detail::thrown([&](Error &error) { return file(path, name, error); });
+        return *detail::or_throw([&](Error &error) { return file(path, name, error); });
     }
     static ConfigSource custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options = {})
     {
-        return *detail::thrown([&](Error &error) { return custom(std::move(source), options, error); });
+        return *detail::or_throw([&](Error &error) { return custom(std::move(source), options, error); });
     }
     ConfigDocument load(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return load(timeout, error); });
+        return detail::or_throw([&](Error &error) { return load(timeout, error); });
     }
     std::vector<std::string> warnings(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return warnings(timeout, error); });
+        return detail::or_throw([&](Error &error) { return warnings(timeout, error); });
     }
     template <typename Handler> void load_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return load_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return load_async(timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Options = ConfigSaveOptions>
     int64_t save(const std::string &json, const Options &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return save(json, options, error); });
+        return detail::or_throw([&](Error &error) { return save(json, options, error); });
     }
     template <typename Handler, typename Options = ConfigSaveOptions>
     void save_async(const std::string &json, const Options &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
     }
     template <typename Options = ConfigSaveOptions>
     int64_t save_from(const ConfigSource &other, const Options &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return save_from(other, options, error); });
+        return detail::or_throw([&](Error &error) { return save_from(other, options, error); });
     }
     template <typename Handler, typename Options = ConfigSaveOptions>
     void save_from_async(const ConfigSource &other, const Options &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return save_from_async(other, options, std::forward<Handler>(handler), error);
         });
     }
     std::vector<ConfigVersion> history(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return history(timeout, error); });
+        return detail::or_throw([&](Error &error) { return history(timeout, error); });
     }
     template <typename Handler>
     void history_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return history_async(timeout, std::forward<Handler>(handler), error);
         });
     }
     ConfigDocument load_version(int64_t version, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return load_version(version, timeout, error); });
+        return detail::or_throw([&](Error &error) { return load_version(version, timeout, error); });
     }
     template <typename Handler>
     void load_version_async(int64_t version, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return load_version_async(version, timeout, std::forward<Handler>(handler), error);
         });
     }
     template <typename Options = ConfigSaveOptions>
     int64_t rollback(int64_t version, const Options &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return rollback(version, options, error); });
+        return detail::or_throw([&](Error &error) { return rollback(version, options, error); });
     }
     template <typename Handler, typename Options = ConfigSaveOptions>
     void rollback_async(int64_t version, const Options &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return rollback_async(version, options, std::forward<Handler>(handler), error);
         });
     }
     void forget_history(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return forget_history(timeout, error); });
+        detail::or_throw([&](Error &error) { return forget_history(timeout, error); });
     }
     template <typename Handler>
     void forget_history_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return forget_history_async(timeout, std::forward<Handler>(handler), error);
         });
     }
     template <typename Handler> Subscription watch(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return watch(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return watch(std::forward<Handler>(handler), error); });
     }
 #endif
 
@@ -516,7 +517,7 @@ public:
     template <typename Options = ConfigSourceOptions>
     ConfigSource config_source(const std::string &name, const Options &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return config_source(name, options, error); });
+        return *detail::or_throw([&](Error &error) { return config_source(name, options, error); });
     }
 #endif
 };

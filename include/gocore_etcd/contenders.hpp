@@ -87,7 +87,7 @@ public:
         const detail::Handle<gocore_etcd_contender_listing, gocore_etcd_contender_listing_free> held(listing);
         if (listing == nullptr)
             return {};
-        return detail::contained(error, [&] { return detail::contenders_of(listing); });
+        return detail::catch_oom(error, [&] { return detail::contenders_of(listing); });
     }
     /// As contenders, without blocking. `handler(std::vector<Contender>, Error)` runs exactly once with the result,
     /// possibly before this returns. False on an error; then the handler never runs.
@@ -97,7 +97,7 @@ public:
         const char *text = detail::name_of(name, error);
         if (text == nullptr)
             return false;
-        return detail::copied_to<std::vector<Contender>, gocore_etcd_contender_listing,
+        return detail::copy_async<std::vector<Contender>, gocore_etcd_contender_listing,
                                  gocore_etcd_contender_listing_free, detail::contenders_of>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
                 return gocore_etcd_contenders_list_async(client(), text, timeout.for_request(), callback...,
@@ -114,11 +114,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::vector<Contender> contenders(const std::string &name, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return contenders(name, timeout, error); });
+        return detail::or_throw([&](Error &error) { return contenders(name, timeout, error); });
     }
     template <typename Handler> void contenders_async(const std::string &name, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return contenders_async(name, timeout, std::forward<Handler>(handler), error); });
     }
 #endif

@@ -27,7 +27,7 @@ public:
         const char *text = detail::service_name(name, error);
         if (text == nullptr)
             return {};
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_instance_listing *listing = nullptr;
             gocore_etcd_discovery_discover(client(), text, timeout.for_request(), &listing, detail::Slot(error));
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> held(listing);
@@ -45,14 +45,14 @@ public:
                                                         detail::Slot(error));
         };
         return text != nullptr &&
-               detail::copied_to<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
+               detail::copy_async<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
                                  detail::copied>(std::forward<Handler>(handler), error, start);
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
     /// and tools.
     std::vector<std::string> services(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_service_listing *listing = nullptr;
             gocore_etcd_discovery_services(client(), timeout.for_request(), &listing, detail::Slot(error));
             const detail::Handle<gocore_etcd_service_listing, gocore_etcd_service_listing_free> held(listing);
@@ -66,7 +66,7 @@ public:
             return gocore_etcd_discovery_services_async(client(), timeout.for_request(), callback...,
                                                         detail::Slot(error));
         };
-        return detail::copied_to<std::vector<std::string>, gocore_etcd_service_listing,
+        return detail::copy_async<std::vector<std::string>, gocore_etcd_service_listing,
                                  gocore_etcd_service_listing_free, detail::copied>(std::forward<Handler>(handler),
                                                                                    error, start);
     }
@@ -80,7 +80,7 @@ public:
         if (text == nullptr)
             return {};
         const gocore_etcd_service_callback callback = [](void *data, const gocore_etcd_service_event *event) {
-            detail::guarded([&] { Data::of(data)(ServiceEvent(event)); });
+            detail::run_handler([&] { Data::of(data)(ServiceEvent(event)); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_discovery_watch(client(), text, callback, given..., detail::Slot(error));
@@ -118,28 +118,29 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Instances discover(const std::string &name, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return discover(name, timeout, error); });
+        return detail::or_throw([&](Error &error) { return discover(name, timeout, error); });
     }
     template <typename Handler> void discover_async(const std::string &name, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return discover_async(name, timeout, std::forward<Handler>(handler), error); });
     }
     std::vector<std::string> services(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return services(timeout, error); });
+        return detail::or_throw([&](Error &error) { return services(timeout, error); });
     }
     template <typename Handler> void services_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return services_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return services_async(timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> Subscription watch_service(const std::string &name, Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return watch_service(name, std::forward<Handler>(handler), error); });
+        return detail::or_throw(
+            [&](Error &error) { return watch_service(name, std::forward<Handler>(handler), error); });
     }
     ServiceView service_view(const std::string &name, const ViewOptions &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return service_view(name, options, error); });
+        return *detail::or_throw([&](Error &error) { return service_view(name, options, error); });
     }
 #endif
 

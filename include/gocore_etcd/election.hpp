@@ -123,7 +123,7 @@ public:
                 client(), candidate.key, candidate.identity, &given, detail::wait_of(given, options.timeout),
                 detail::handle_of(options.cancel), callback..., detail::Slot(error));
         };
-        return detail::completed<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);
+        return detail::call_async<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);
     }
     /// Campaigns in the background. `handler(const CandidacyState &, const Error &problem)` receives the current state,
     /// and then every change. `problem` says why campaigning fails, and converts to false if it does not fail. Empty on
@@ -138,11 +138,11 @@ public:
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const gocore_etcd_candidacy_callback callback = [](void *data, int32_t standing, uint64_t place,
                                                                int64_t token, const gocore_etcd_error *problem) {
                 const CandidacyState state{static_cast<Standing>(standing), place, token};
-                detail::guarded([&] { Data::of(data)(state, Error(gocore_etcd_error_clone(problem))); });
+                detail::run_handler([&] { Data::of(data)(state, Error(gocore_etcd_error_clone(problem))); });
             };
             void *data = Data::make(std::forward<Handler>(handler));
             gocore_etcd_candidacy *candidacy = nullptr;
@@ -167,15 +167,15 @@ public:
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const gocore_etcd_run_start_callback work = [](void *data, gocore_etcd_leadership *lent) {
                 const detail::BorrowedLeadership leadership(lent);
                 Run run = Run::again;
-                detail::guarded([&] { run = Data::of(data).start(leadership.get()); });
+                detail::run_handler([&] { run = Data::of(data).start(leadership.get()); });
                 return static_cast<int32_t>(run);
             };
             const gocore_etcd_run_stop_callback cease = [](void *data, int64_t token) {
-                detail::guarded([&] { Data::of(data).stop(token); });
+                detail::run_handler([&] { Data::of(data).stop(token); });
             };
             void *data = Data::make(Work{std::forward<Start>(start), std::forward<Stop>(stop)});
             gocore_etcd_subscription *run = nullptr;
@@ -225,18 +225,18 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Leadership campaign(const std::string &key, const std::string &identity, const ElectionOptions &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return campaign(key, identity, options, error); });
+        return *detail::or_throw([&](Error &error) { return campaign(key, identity, options, error); });
     }
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return try_campaign(key, identity, options, error); });
+        return detail::or_throw([&](Error &error) { return try_campaign(key, identity, options, error); });
     }
     template <typename Handler>
     void campaign_async(const std::string &key, const std::string &identity, const ElectionOptions &options,
                         Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return campaign_async(key, identity, options, std::forward<Handler>(handler), error);
         });
     }
@@ -244,24 +244,24 @@ public:
     Candidacy candidacy(const std::string &key, const std::string &identity, const ElectionOptions &options,
                         Handler &&handler) const
     {
-        return *detail::thrown(
+        return *detail::or_throw(
             [&](Error &error) { return candidacy(key, identity, options, std::forward<Handler>(handler), error); });
     }
     template <typename Start, typename Stop>
     Subscription run_as_leader(const std::string &key, const std::string &identity, const ElectionOptions &options,
                                Start &&start, Stop &&stop) const
     {
-        return detail::thrown([&](Error &error) {
+        return detail::or_throw([&](Error &error) {
             return run_as_leader(key, identity, options, std::forward<Start>(start), std::forward<Stop>(stop), error);
         });
     }
     std::optional<Leader> leader(const std::string &key, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return leader(key, timeout, error); });
+        return detail::or_throw([&](Error &error) { return leader(key, timeout, error); });
     }
     template <typename Handler> Subscription observe(const std::string &key, Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return observe(key, std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return observe(key, std::forward<Handler>(handler), error); });
     }
 #endif
 

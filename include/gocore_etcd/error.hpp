@@ -224,7 +224,7 @@ template <typename T> T *or_error(T *result, const void *handle, Error &error) n
 }
 
 /// Returns the result of `call`. If that runs out of memory, sets the error and returns an empty result.
-template <typename Call> auto contained(Error &error, Call &&call, bool maybe_applied = false) noexcept
+template <typename Call> auto catch_oom(Error &error, Call &&call, bool maybe_applied = false) noexcept
 {
     decltype(call()) result{};
     error = Error();
@@ -254,7 +254,7 @@ inline std::string_view view(const uint8_t *bytes, size_t len) noexcept
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
 /// Turns a call that takes an Error into one that throws.
-template <typename Call> auto thrown(Call &&call)
+template <typename Call> auto or_throw(Call &&call)
 {
     Error error;
     auto result = call(error);

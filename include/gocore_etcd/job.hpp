@@ -68,19 +68,19 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     void finish(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return finish(timeout, error); });
+        detail::or_throw([&](Error &error) { return finish(timeout, error); });
     }
     void fail(const std::string &reason, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return fail(reason, timeout, error); });
+        detail::or_throw([&](Error &error) { return fail(reason, timeout, error); });
     }
     template <typename Handler> void finish_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return finish_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return finish_async(timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> void fail_async(const std::string &reason, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return fail_async(reason, timeout, std::forward<Handler>(handler), error); });
     }
 #endif
@@ -98,7 +98,7 @@ private:
     template <typename Handler>
     bool end_async(const char *failure, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_run_finish_async(handle_.get(), failure, timeout.for_request(), callback...,
                                                 detail::Slot(error));
         });
@@ -194,7 +194,8 @@ public:
         const char *text = detail::name_of(name, error);
         if (text == nullptr)
             return false;
-        return detail::completed<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error,
+                                                           [&](auto... callback) {
             return gocore_etcd_job_once_async(client(), text, &given, options.timeout.for_request(), callback...,
                                               detail::Slot(error));
         });
@@ -207,13 +208,13 @@ public:
         const detail::Handle<gocore_etcd_job_listing, gocore_etcd_job_listing_free> held(listing);
         if (listing == nullptr)
             return {};
-        return detail::contained(error, [&] { return detail::jobs_of(listing); });
+        return detail::catch_oom(error, [&] { return detail::jobs_of(listing); });
     }
     /// As jobs, without blocking. `handler(std::vector<Job>, Error)` runs exactly once with the result, possibly before
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool jobs_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::copied_to<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
+        return detail::copy_async<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
                                  detail::jobs_of>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::Slot(error));
         });
@@ -225,20 +226,21 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options) const
     {
-        return detail::thrown([&](Error &error) { return once(name, options, error); });
+        return detail::or_throw([&](Error &error) { return once(name, options, error); });
     }
     template <typename Handler>
     void once_async(const std::string &name, const OnceOptions &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return once_async(name, options, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return once_async(name, options, std::forward<Handler>(handler), error); });
     }
     std::vector<Job> jobs(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return jobs(timeout, error); });
+        return detail::or_throw([&](Error &error) { return jobs(timeout, error); });
     }
     template <typename Handler> void jobs_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return jobs_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return jobs_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -59,7 +59,7 @@ public:
     std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_get_options given = detail::plain(options);
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_get(client_, key.data(), key.size(), &given, options.timeout.for_request(), &found,
                                detail::Slot(error));
@@ -76,14 +76,15 @@ public:
             return gocore_etcd_kv_get_async(client_, key.data(), key.size(), &given, options.timeout.for_request(),
                                             callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free, detail::copied>(
+        return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
+                                  detail::copied>(
             std::forward<Handler>(handler), error, start);
     }
     /// Reads a range of keys.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_kv_listing *found = nullptr;
             gocore_etcd_kv_list(client_, range.key.data(), range.key.size(), &options, timeout.for_request(), &found,
                                 detail::Slot(error));
@@ -100,7 +101,7 @@ public:
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copied>(
+        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copied>(
             std::forward<Handler>(handler), error, start);
     }
     /// Writes a key. Returns the revision.
@@ -116,7 +117,7 @@ public:
                    Error &error) const noexcept
     {
         const gocore_etcd_put_options given = detail::plain(options);
-        return detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &given,
                                             options.timeout.for_request(), callback..., detail::Slot(error));
         });
@@ -135,7 +136,7 @@ public:
     bool remove_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
-        return detail::counted<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::number_async<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_delete_async(client_, range.key.data(), range.key.size(), &options,
                                                timeout.for_request(), callback..., detail::Slot(error));
         });
@@ -146,7 +147,7 @@ public:
     TxnResult commit(const Txn &txn, Timeout timeout, Error &error) const noexcept
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;
-        const Result result = detail::contained(error, [&] {
+        const Result result = detail::catch_oom(error, [&] {
             const detail::PlainTxn plain(txn, error);
             gocore_etcd_txn_result *given = nullptr;
             if (!error)
@@ -156,13 +157,13 @@ public:
         if (!result)
             return TxnResult();
         // The transaction was executed, even if there is no memory for the copy.
-        return detail::contained(error, [&] { return TxnResult(result.get()); }, true);
+        return detail::catch_oom(error, [&] { return TxnResult(result.get()); }, true);
     }
     /// As commit, without blocking; see get_async. The handler is `handler(TxnResult, Error)`.
     template <typename Handler>
     bool commit_async(const Txn &txn, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainTxn plain(txn, error);
             if (error)
                 return false;
@@ -170,7 +171,7 @@ public:
                 return gocore_etcd_kv_txn_async(client_, plain.get(), timeout.for_request(), callback...,
                                                 detail::Slot(error));
             };
-            return detail::copied_to<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copied,
+            return detail::copy_async<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copied,
                                      true>(std::forward<Handler>(handler), error, start);
         });
     }
@@ -188,46 +189,48 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::optional<Entry> get(std::string_view key, const GetOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return get(key, options, error); });
+        return detail::or_throw([&](Error &error) { return get(key, options, error); });
     }
     Listing list(const Range &range, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return list(range, timeout, error); });
+        return detail::or_throw([&](Error &error) { return list(range, timeout, error); });
     }
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return put(key, value, options, error); });
+        return detail::or_throw([&](Error &error) { return put(key, value, options, error); });
     }
     uint64_t remove(const Range &range, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return remove(range, timeout, error); });
+        return detail::or_throw([&](Error &error) { return remove(range, timeout, error); });
     }
     TxnResult commit(const Txn &txn, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return commit(txn, timeout, error); });
+        return detail::or_throw([&](Error &error) { return commit(txn, timeout, error); });
     }
     template <typename Handler> void get_async(std::string_view key, const GetOptions &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return get_async(key, options, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return get_async(key, options, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> void list_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return list_async(range, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return list_async(range, timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler>
     void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return put_async(key, value, options, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> void remove_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return remove_async(range, timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> void commit_async(const Txn &txn, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return commit_async(txn, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return commit_async(txn, timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -28,7 +28,7 @@ public:
     /// One key. Empty if the view does not have it, and on an error.
     std::optional<Entry> get(std::string_view key, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_view_get(handle_.get(), key.data(), key.size(), &found, detail::Slot(error));
             return detail::taken_entry(found);
@@ -37,7 +37,7 @@ public:
     /// A copy of all keys at one revision, sorted by key. Empty before the first read, and on an error.
     Listing list(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(
                 detail::or_error(gocore_etcd_kv_view_list(handle_.get()), handle_.get(), error));
             return Listing(listing.get());
@@ -55,7 +55,8 @@ public:
     template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_kv_view_callback callback = [](void *data, int64_t at, const gocore_etcd_error *problem) {
-            detail::guarded([&] { detail::UserData<Handler>::of(data)(at, Error(gocore_etcd_error_clone(problem))); });
+            detail::run_handler(
+                [&] { detail::UserData<Handler>::of(data)(at, Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_kv_view_on_change(handle_.get(), callback, given..., detail::Slot(error));
@@ -73,19 +74,19 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::optional<Entry> get(std::string_view key) const
     {
-        return detail::thrown([&](Error &error) { return get(key, error); });
+        return detail::or_throw([&](Error &error) { return get(key, error); });
     }
     Listing list() const
     {
-        return detail::thrown([&](Error &error) { return list(error); });
+        return detail::or_throw([&](Error &error) { return list(error); });
     }
     void wait_synced(size_t min_keys = 0, Timeout timeout = {}, const CancelToken *cancel = nullptr) const
     {
-        detail::thrown([&](Error &error) { return wait_synced(min_keys, timeout, cancel, error); });
+        detail::or_throw([&](Error &error) { return wait_synced(min_keys, timeout, cancel, error); });
     }
     template <typename Handler> Subscription on_change(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
     }
 #endif
 
@@ -110,7 +111,7 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     KvView view(const Range &range) const
     {
-        return *detail::thrown([&](Error &error) { return view(range, error); });
+        return *detail::or_throw([&](Error &error) { return view(range, error); });
     }
 #endif
 };

@@ -51,7 +51,7 @@ Subscription observed(Handler &&handler, Error &error, Start &&start) noexcept
     const gocore_etcd_leader_callback callback = [](void *data, const gocore_etcd_leader *leader,
                                                     const gocore_etcd_error *problem) {
         std::optional<Leader> leads = taken_as<Leader>(gocore_etcd_leader_clone(leader));
-        guarded([&] { Data::of(data)(std::move(leads), Error(gocore_etcd_error_clone(problem))); });
+        run_handler([&] { Data::of(data)(std::move(leads), Error(gocore_etcd_error_clone(problem))); });
     };
     return subscribed(std::forward<Handler>(handler), error, [&](auto... given) { start(callback, given...); });
 }

@@ -36,7 +36,7 @@ public:
     /// What the leader proclaimed last; before that, the identity it campaigned with. Empty on an error.
     std::string identity(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             char *text = nullptr;
             gocore_etcd_leadership_identity(handle_.get(), &text, detail::Slot(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
@@ -60,7 +60,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leadership_resign_async(handle_.get(), timeout.for_request(), callback...,
                                                        detail::Slot(error));
         });
@@ -100,31 +100,31 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::string identity() const
     {
-        return detail::thrown([&](Error &error) { return identity(error); });
+        return detail::or_throw([&](Error &error) { return identity(error); });
     }
     void proclaim(const std::string &identity, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return proclaim(identity, timeout, error); });
+        detail::or_throw([&](Error &error) { return proclaim(identity, timeout, error); });
     }
     void resign(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return resign(timeout, error); });
+        detail::or_throw([&](Error &error) { return resign(timeout, error); });
     }
     template <typename Handler> void resign_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return resign_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return resign_async(timeout, std::forward<Handler>(handler), error); });
     }
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return put(key, value, options, error); });
+        return detail::or_throw([&](Error &error) { return put(key, value, options, error); });
     }
     std::optional<Leader> leader(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return leader(timeout, error); });
+        return detail::or_throw([&](Error &error) { return leader(timeout, error); });
     }
     template <typename Handler> Subscription observe(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return observe(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return observe(std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -34,7 +34,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool release_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lease_release_async(handle_.get(), timeout.for_request(), callback...,
                                                    detail::Slot(error));
         });
@@ -46,11 +46,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     void release(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return release(timeout, error); });
+        detail::or_throw([&](Error &error) { return release(timeout, error); });
     }
     template <typename Handler> void release_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return release_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return release_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 };
@@ -72,7 +72,7 @@ public:
     template <typename Handler>
     bool lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed<Lease, gocore_etcd_lease>(
+        return detail::call_async<Lease, gocore_etcd_lease>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
                 return gocore_etcd_lease_grant_async(client(), ttl.count(), timeout.for_request(), callback...,
                                                      detail::Slot(error));
@@ -92,11 +92,12 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Lease lease(Milliseconds ttl, Timeout timeout = {}) const
     {
-        return *detail::thrown([&](Error &error) { return lease(ttl, timeout, error); });
+        return *detail::or_throw([&](Error &error) { return lease(ttl, timeout, error); });
     }
     template <typename Handler> void lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return lease_async(ttl, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return lease_async(ttl, timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

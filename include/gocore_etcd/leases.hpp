@@ -16,7 +16,7 @@ struct LeaseInfo {
     Milliseconds ttl{0};
     /// The TTL that the server has granted. Each renewal starts it again.
     Milliseconds granted_ttl{0};
-    /// The keys under the lease. Empty if they were not requested.
+    /// The keys attached to the lease. Empty if they were not requested.
     std::vector<std::string> keys;
 
     LeaseInfo() = default;
@@ -77,7 +77,7 @@ public:
     template <typename Handler>
     bool grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_grant_async(client_, ttl.count(), timeout.for_request(), callback...,
                                                   detail::Slot(error));
         });
@@ -96,10 +96,10 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_leases_callback callback = [](void *data, gocore_etcd_status, int64_t ttl,
                                                         gocore_etcd_error *err) {
-            detail::guarded([&] { Data::of(data)(Milliseconds(ttl), Error(err)); });
+            detail::run_handler([&] { Data::of(data)(Milliseconds(ttl), Error(err)); });
         };
-        return detail::started(std::forward<Handler>(handler), error, callback, [&](auto... started) {
-            return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), started..., detail::Slot(error));
+        return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
+            return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), args..., detail::Slot(error));
         });
     }
     /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and
@@ -107,7 +107,7 @@ public:
     std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_lease_info *found = nullptr;
             gocore_etcd_leases_time_to_live(client_, id, &options, timeout.for_request(), &found, detail::Slot(error));
             const detail::Handle<gocore_etcd_lease_info, gocore_etcd_lease_info_free> info(found);
@@ -122,7 +122,7 @@ public:
             return gocore_etcd_leases_time_to_live_async(client_, id, &options, timeout.for_request(), callback...,
                                                          detail::Slot(error));
         };
-        return detail::copied_to<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
+        return detail::copy_async<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
                                  detail::copied_lease>(std::forward<Handler>(handler), error, start);
     }
     /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
@@ -136,7 +136,7 @@ public:
     template <typename Handler>
     bool revoke_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_revoke_async(client_, id, timeout.for_request(), callback..., detail::Slot(error));
         });
     }
@@ -144,7 +144,7 @@ public:
     /// missing. Empty on an error.
     std::vector<int64_t> list(Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_lease_listing *result = nullptr;
             gocore_etcd_leases_list(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_lease_listing, gocore_etcd_lease_listing_free> owned(result);
@@ -157,7 +157,7 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
+        return detail::copy_async<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
                                  detail::copied_ids>(std::forward<Handler>(handler), error, start);
     }
 
@@ -178,45 +178,47 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     int64_t grant(Milliseconds ttl, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return grant(ttl, timeout, error); });
+        return detail::or_throw([&](Error &error) { return grant(ttl, timeout, error); });
     }
     template <typename Handler> void grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return grant_async(ttl, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return grant_async(ttl, timeout, std::forward<Handler>(handler), error); });
     }
     Milliseconds renew(int64_t id, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return renew(id, timeout, error); });
+        return detail::or_throw([&](Error &error) { return renew(id, timeout, error); });
     }
     template <typename Handler> void renew_async(int64_t id, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return renew_async(id, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return renew_async(id, timeout, std::forward<Handler>(handler), error); });
     }
     std::optional<LeaseInfo> time_to_live(int64_t id, bool keys = false, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return time_to_live(id, keys, timeout, error); });
+        return detail::or_throw([&](Error &error) { return time_to_live(id, keys, timeout, error); });
     }
     template <typename Handler> void time_to_live_async(int64_t id, bool keys, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return time_to_live_async(id, keys, timeout, std::forward<Handler>(handler), error);
         });
     }
     void revoke(int64_t id, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return revoke(id, timeout, error); });
+        detail::or_throw([&](Error &error) { return revoke(id, timeout, error); });
     }
     template <typename Handler> void revoke_async(int64_t id, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return revoke_async(id, timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return revoke_async(id, timeout, std::forward<Handler>(handler), error); });
     }
     std::vector<int64_t> list(Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return list(timeout, error); });
+        return detail::or_throw([&](Error &error) { return list(timeout, error); });
     }
     template <typename Handler> void list_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return list_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return list_async(timeout, std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -58,7 +58,7 @@ public:
     /// False on an error; then the handler never runs.
     template <typename Handler> bool unlock_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_unlock_async(handle_.get(), timeout.for_request(), callback...,
                                                  detail::Slot(error));
         });
@@ -80,15 +80,15 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     void unlock(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return unlock(timeout, error); });
+        detail::or_throw([&](Error &error) { return unlock(timeout, error); });
     }
     template <typename Handler> void unlock_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return unlock_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return unlock_async(timeout, std::forward<Handler>(handler), error); });
     }
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return put(key, value, options, error); });
+        return detail::or_throw([&](Error &error) { return put(key, value, options, error); });
     }
 #endif
 };
@@ -158,7 +158,7 @@ public:
         const char *name = detail::lock_name(key, error);
         if (name == nullptr)
             return false;
-        return detail::completed<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_acquire_async(client(), name, &given, detail::wait_of(given, options.timeout),
                                                   detail::handle_of(options.cancel), callback..., detail::Slot(error));
         });
@@ -178,17 +178,17 @@ public:
     template <typename Options = LockOptions>
     Lock lock(const std::string &key, const Options &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return lock(key, options, error); });
+        return *detail::or_throw([&](Error &error) { return lock(key, options, error); });
     }
     template <typename Options = LockOptions>
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return try_lock(key, options, error); });
+        return detail::or_throw([&](Error &error) { return try_lock(key, options, error); });
     }
     template <typename Handler, typename Options = LockOptions>
     void lock_async(const std::string &key, const Options &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return lock_async(key, options, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return lock_async(key, options, std::forward<Handler>(handler), error); });
     }
 #endif
 

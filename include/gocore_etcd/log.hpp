@@ -33,7 +33,7 @@ template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &
                              detail::view(gocore_etcd_log_record_target(record)),
                              detail::view(gocore_etcd_log_record_message(record)),
                              gocore_etcd_log_record_dropped(record)};
-        detail::guarded([&] { Data::of(data)(said); }, detail::ErrorSink::standard_error);
+        detail::run_handler([&] { Data::of(data)(said); }, detail::ErrorSink::standard_error);
     };
     return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
         gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, given..., detail::Slot(error));
@@ -43,7 +43,7 @@ template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &
 #if GOCORE_ETCD_HAS_EXCEPTIONS
 template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &&handler)
 {
-    return detail::thrown([&](Error &error) { return subscribe_log(level, std::forward<Handler>(handler), error); });
+    return detail::or_throw([&](Error &error) { return subscribe_log(level, std::forward<Handler>(handler), error); });
 }
 #endif
 

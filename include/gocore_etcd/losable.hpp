@@ -37,11 +37,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     bool wait_lost(Timeout timeout = {}, const CancelToken *cancel = nullptr) const
     {
-        return detail::thrown([&](Error &error) { return wait_lost(timeout, cancel, error); });
+        return detail::or_throw([&](Error &error) { return wait_lost(timeout, cancel, error); });
     }
     template <typename Handler> Subscription on_lost(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_lost(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_lost(std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -28,7 +28,7 @@ public:
                              Error &error) const noexcept
     {
         const gocore_etcd_put_options given = detail::plain(options);
-        return detail::counted<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_if_absent_async(raw(), key.data(), key.size(), value.data(), value.size(), &given,
                                                       options.timeout.for_request(), callback..., detail::Slot(error));
         });
@@ -38,7 +38,7 @@ public:
     std::optional<Entry> wait_for(std::string_view key, Timeout timeout, const CancelToken *cancel,
                                   Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_wait_for(raw(), key.data(), key.size(), timeout.for_wait(), detail::handle_of(cancel), &found,
                                     detail::Slot(error));
@@ -54,7 +54,8 @@ public:
             return gocore_etcd_kv_wait_for_async(raw(), key.data(), key.size(), timeout.for_wait(),
                                                  detail::handle_of(cancel), callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free, detail::copied>(
+        return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
+                                  detail::copied>(
             std::forward<Handler>(handler), error, start);
     }
 
@@ -75,24 +76,24 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     int64_t put_if_absent(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return put_if_absent(key, value, options, error); });
+        return detail::or_throw([&](Error &error) { return put_if_absent(key, value, options, error); });
     }
     template <typename Handler>
     void put_if_absent_async(std::string_view key, std::string_view value, const PutOptions &options,
                              Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return put_if_absent_async(key, value, options, std::forward<Handler>(handler), error);
         });
     }
     Entry wait_for(std::string_view key, Timeout timeout = {}, const CancelToken *cancel = nullptr) const
     {
-        return *detail::thrown([&](Error &error) { return wait_for(key, timeout, cancel, error); });
+        return *detail::or_throw([&](Error &error) { return wait_for(key, timeout, cancel, error); });
     }
     template <typename Handler>
     void wait_for_async(std::string_view key, Timeout timeout, const CancelToken *cancel, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return wait_for_async(key, timeout, cancel, std::forward<Handler>(handler), error); });
     }
 #endif

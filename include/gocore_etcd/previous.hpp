@@ -27,7 +27,7 @@ inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error
     if (error)
         return {};
     // The key was written, even if there is no memory for the copy.
-    return contained(
+    return catch_oom(
         error, [&] { return PutResult{revision, held ? std::optional<Entry>(held.get()) : std::nullopt}; }, true);
 }
 
@@ -58,11 +58,11 @@ public:
             [](void *data, gocore_etcd_status, int64_t revision, gocore_etcd_kv_entry *prev, gocore_etcd_error *err) {
                 Error problem(err);
                 PutResult result = detail::put_result(revision, prev, problem);
-                detail::guarded([&] { Data::of(data)(std::move(result), std::move(problem)); });
+                detail::run_handler([&] { Data::of(data)(std::move(result), std::move(problem)); });
             };
-        return detail::started(std::forward<Handler>(handler), error, callback, [&](auto... started) {
+        return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
             return gocore_etcd_kv_put_with_prev_async(client(), key.data(), key.size(), value.data(), value.size(),
-                                                      &given, options.timeout.for_request(), started...,
+                                                      &given, options.timeout.for_request(), args...,
                                                       detail::Slot(error));
         });
     }
@@ -76,7 +76,7 @@ public:
                                         &deleted, detail::Slot(error));
         const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(deleted);
         // The keys were deleted, even if there is no memory for the copy.
-        return error ? Listing() : detail::contained(error, [&] { return Listing(listing.get()); }, true);
+        return error ? Listing() : detail::catch_oom(error, [&] { return Listing(listing.get()); }, true);
     }
     /// As remove_with_prev, without blocking; see put_with_prev_async. The handler is `handler(Listing, Error)`.
     template <typename Handler>
@@ -87,7 +87,7 @@ public:
             return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
                                                          timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copied, true>(
+        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copied, true>(
             std::forward<Handler>(handler), error, start);
     }
 
@@ -104,24 +104,24 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     PutResult put_with_prev(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
-        return detail::thrown([&](Error &error) { return put_with_prev(key, value, options, error); });
+        return detail::or_throw([&](Error &error) { return put_with_prev(key, value, options, error); });
     }
     template <typename Handler>
     void put_with_prev_async(std::string_view key, std::string_view value, const PutOptions &options,
                              Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return put_with_prev_async(key, value, options, std::forward<Handler>(handler), error);
         });
     }
     Listing remove_with_prev(const Range &range, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return remove_with_prev(range, timeout, error); });
+        return detail::or_throw([&](Error &error) { return remove_with_prev(range, timeout, error); });
     }
     template <typename Handler>
     void remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return remove_with_prev_async(range, timeout, std::forward<Handler>(handler), error); });
     }
 #endif

@@ -41,7 +41,7 @@ public:
     template <typename Handler>
     bool update_async(std::string_view value, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_update_async(handle_.get(), value.data(), value.size(), timeout.for_request(),
                                                         callback..., detail::Slot(error));
         });
@@ -56,7 +56,7 @@ public:
     template <typename Handler>
     bool pause_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_pause_async(handle_.get(), timeout.for_request(),
                                                        callback..., detail::Slot(error));
         });
@@ -71,7 +71,7 @@ public:
     template <typename Handler>
     bool resume_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_resume_async(handle_.get(), timeout.for_request(),
                                                         callback..., detail::Slot(error));
         });
@@ -86,7 +86,7 @@ public:
     template <typename Handler>
     bool unpublish_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_unpublish_async(handle_.get(), timeout.for_request(),
                                                            callback..., detail::Slot(error));
         });
@@ -110,43 +110,43 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     void update(std::string_view value, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return update(value, timeout, error); });
+        detail::or_throw([&](Error &error) { return update(value, timeout, error); });
     }
     template <typename Handler> void update_async(std::string_view value, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return update_async(value, timeout, std::forward<Handler>(handler), error); });
     }
     void pause(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return pause(timeout, error); });
+        detail::or_throw([&](Error &error) { return pause(timeout, error); });
     }
     template <typename Handler> void pause_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return pause_async(timeout, std::forward<Handler>(handler), error); });
     }
     void resume(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return resume(timeout, error); });
+        detail::or_throw([&](Error &error) { return resume(timeout, error); });
     }
     template <typename Handler> void resume_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return resume_async(timeout, std::forward<Handler>(handler), error); });
     }
     void unpublish(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return unpublish(timeout, error); });
+        detail::or_throw([&](Error &error) { return unpublish(timeout, error); });
     }
     template <typename Handler> void unpublish_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return unpublish_async(timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> Subscription on_state(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_state(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_state(std::forward<Handler>(handler), error); });
     }
 #endif
 

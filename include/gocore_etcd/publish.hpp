@@ -57,7 +57,7 @@ public:
                                                 value.data(), value.size(), &given, options.timeout.for_request(),
                                                 callback..., detail::Slot(error));
         };
-        return detail::completed<Publication, gocore_etcd_publication>(std::forward<Handler>(handler), error, start);
+        return detail::call_async<Publication, gocore_etcd_publication>(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.
@@ -70,13 +70,13 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Publication publish(std::string_view key, std::string_view value, const PublishOptions &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return publish(key, value, options, error); });
+        return *detail::or_throw([&](Error &error) { return publish(key, value, options, error); });
     }
     template <typename Handler>
     void publish_async(std::string_view key, std::string_view value, const PublishOptions &options,
                        Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return publish_async(key, value, options, std::forward<Handler>(handler), error); });
     }
 #endif

@@ -98,7 +98,7 @@ struct Range {
     /// because etcd can only continue after a key: that is the error INVALID_ARGUMENT.
     std::optional<Range> next_page(const Listing &page, Error &error) const noexcept
     {
-        return detail::contained(error, [&]() -> std::optional<Range> {
+        return detail::catch_oom(error, [&]() -> std::optional<Range> {
             if (!page.more || page.entries.empty())
                 return std::nullopt;
             const std::string &last = page.entries.back().key;
@@ -139,7 +139,7 @@ struct Range {
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::optional<Range> next_page(const Listing &page) const
     {
-        return detail::thrown([&](Error &error) { return next_page(page, error); });
+        return detail::or_throw([&](Error &error) { return next_page(page, error); });
     }
 #endif
 };

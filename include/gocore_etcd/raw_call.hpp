@@ -33,7 +33,7 @@ public:
     {
         if (detail::text(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
             return {};
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_raw_response *result = nullptr;
             gocore_etcd_client_raw_call(client(), method.c_str(), request.data(), request.size(),
                                         timeout.for_request(), &result, detail::Slot(error));
@@ -51,7 +51,7 @@ public:
             return gocore_etcd_client_raw_call_async(client(), method.c_str(), request.data(), request.size(),
                                                      timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copied_to<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
+        return detail::copy_async<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
                                  detail::copied_response, true>(std::forward<Handler>(handler), error, start);
     }
 
@@ -64,12 +64,12 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::string raw_call(const std::string &method, std::string_view request, Timeout timeout = {}) const
     {
-        return detail::thrown([&](Error &error) { return raw_call(method, request, timeout, error); });
+        return detail::or_throw([&](Error &error) { return raw_call(method, request, timeout, error); });
     }
     template <typename Handler>
     void raw_call_async(const std::string &method, std::string_view request, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return raw_call_async(method, request, timeout, std::forward<Handler>(handler), error);
         });
     }

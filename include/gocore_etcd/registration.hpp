@@ -57,7 +57,7 @@ private:
 /// A C callback that passes a state to a handler.
 template <typename Handler> void report_state(void *data, int32_t state) noexcept
 {
-    guarded([&] { UserData<Handler>::of(data)(static_cast<RegistrationState>(state)); });
+    run_handler([&] { UserData<Handler>::of(data)(static_cast<RegistrationState>(state)); });
 }
 
 /// Waits for a running health check and frees the handle. Inside a handler, waiting fails at once.
@@ -90,7 +90,7 @@ public:
     /// The newest descriptor, even if it is not in etcd yet. Empty on an error.
     Descriptor info(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> instance(
                 detail::or_error(gocore_etcd_registration_info(handle_.get()), handle_.get(), error));
             return detail::descriptor_of(instance.get());
@@ -100,7 +100,7 @@ public:
     /// and written as soon as etcd answers.
     bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainUpdate plain(change, error);
             return !error && gocore_etcd_registration_update(handle_.get(), plain.get(), timeout.for_request(),
                                                              detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
@@ -111,13 +111,13 @@ public:
     template <typename Handler>
     bool update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainUpdate plain(change, error);
             const auto start = [&](auto... callback) {
                 return gocore_etcd_registration_update_async(handle_.get(), plain.get(), timeout.for_request(),
                                                              callback..., detail::Slot(error));
             };
-            return !error && detail::completed(std::forward<Handler>(handler), error, start);
+            return !error && detail::call_async(std::forward<Handler>(handler), error, start);
         });
     }
     /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or
@@ -131,7 +131,7 @@ public:
     /// As pause, without blocking; see update_async.
     template <typename Handler> bool pause_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_pause_async(handle_.get(), timeout.for_request(), callback...,
                                                         detail::Slot(error));
         });
@@ -145,7 +145,7 @@ public:
     /// As resume, without blocking; see update_async.
     template <typename Handler> bool resume_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_resume_async(handle_.get(), timeout.for_request(), callback...,
                                                          detail::Slot(error));
         });
@@ -159,7 +159,7 @@ public:
     /// As deregister, without blocking; see update_async.
     template <typename Handler> bool deregister_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::completed(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_deregister_async(handle_.get(), timeout.for_request(), callback...,
                                                              detail::Slot(error));
         });
@@ -183,45 +183,46 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Descriptor info() const
     {
-        return detail::thrown([&](Error &error) { return info(error); });
+        return detail::or_throw([&](Error &error) { return info(error); });
     }
     void update(const DescriptorUpdate &change, Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return update(change, timeout, error); });
+        detail::or_throw([&](Error &error) { return update(change, timeout, error); });
     }
     template <typename Handler>
     void update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler) const
     {
-        detail::thrown(
+        detail::or_throw(
             [&](Error &error) { return update_async(change, timeout, std::forward<Handler>(handler), error); });
     }
     void pause(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return pause(timeout, error); });
+        detail::or_throw([&](Error &error) { return pause(timeout, error); });
     }
     template <typename Handler> void pause_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return pause_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return pause_async(timeout, std::forward<Handler>(handler), error); });
     }
     void resume(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return resume(timeout, error); });
+        detail::or_throw([&](Error &error) { return resume(timeout, error); });
     }
     template <typename Handler> void resume_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return resume_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw([&](Error &error) { return resume_async(timeout, std::forward<Handler>(handler), error); });
     }
     void deregister(Timeout timeout = {}) const
     {
-        detail::thrown([&](Error &error) { return deregister(timeout, error); });
+        detail::or_throw([&](Error &error) { return deregister(timeout, error); });
     }
     template <typename Handler> void deregister_async(Timeout timeout, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) { return deregister_async(timeout, std::forward<Handler>(handler), error); });
+        detail::or_throw(
+            [&](Error &error) { return deregister_async(timeout, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> Subscription on_state(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_state(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_state(std::forward<Handler>(handler), error); });
     }
 #endif
 

@@ -81,7 +81,7 @@ public:
                                                                const RegisterOptions &options,
                                                                const HealthCheck &health, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_registration *registration = nullptr;
             const detail::PlainDescriptor plain(descriptor, error);
             if (!error) {
@@ -98,7 +98,7 @@ public:
     bool register_service_async(const Descriptor &descriptor, const RegisterOptions &options, const HealthCheck &health,
                                 Handler &&handler, Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainDescriptor plain(descriptor, error);
             if (error)
                 return false;
@@ -110,7 +110,7 @@ public:
                 return gocore_etcd_registry_register_async(client(), plain.get(), &given, options.timeout.for_request(),
                                                            callback..., detail::Slot(error));
             };
-            return detail::completed<Registration, gocore_etcd_registration>(std::forward<Handler>(handler), error,
+            return detail::call_async<Registration, gocore_etcd_registration>(std::forward<Handler>(handler), error,
                                                                              start);
         });
     }
@@ -137,25 +137,25 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Registration register_service(const Descriptor &descriptor, const RegisterOptions &options = {}) const
     {
-        return *detail::thrown([&](Error &error) { return register_service(descriptor, options, error); });
+        return *detail::or_throw([&](Error &error) { return register_service(descriptor, options, error); });
     }
     Registration register_service(const Descriptor &descriptor, const RegisterOptions &options,
                                   const HealthCheck &health) const
     {
-        return *detail::thrown([&](Error &error) { return register_service(descriptor, options, health, error); });
+        return *detail::or_throw([&](Error &error) { return register_service(descriptor, options, health, error); });
     }
     template <typename Handler>
     void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, const HealthCheck &health,
                                 Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return register_service_async(descriptor, options, health, std::forward<Handler>(handler), error);
         });
     }
     template <typename Handler>
     void register_service_async(const Descriptor &descriptor, const RegisterOptions &options, Handler &&handler) const
     {
-        detail::thrown([&](Error &error) {
+        detail::or_throw([&](Error &error) {
             return register_service_async(descriptor, options, std::forward<Handler>(handler), error);
         });
     }

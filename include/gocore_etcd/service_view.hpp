@@ -63,7 +63,7 @@ private:
     static bool accepts(void *options, const gocore_etcd_instance *instance)
     {
         bool accepted = false;
-        guarded([&] { accepted = static_cast<const PickOptions *>(options)->filter(descriptor_of(instance)); });
+        run_handler([&] { accepted = static_cast<const PickOptions *>(options)->filter(descriptor_of(instance)); });
         return accepted;
     }
 
@@ -115,7 +115,7 @@ public:
     /// The last known instances, sorted by id. Empty before the first read, and on an error.
     std::vector<Descriptor> instances(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> listing(
                 detail::or_error(gocore_etcd_service_view_instances(handle_.get()), handle_.get(), error));
             return detail::descriptors_of(listing.get());
@@ -125,7 +125,7 @@ public:
     /// error.
     std::optional<Descriptor> pick(Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             gocore_etcd_instance *instance = nullptr;
             if (handle_)
                 gocore_etcd_service_view_pick_with(handle_.get(), nullptr, &instance, detail::Slot(error));
@@ -139,7 +139,7 @@ public:
     /// chosen while no preferred one is listed, or all of those are avoided.
     std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer, Error &error) const noexcept
     {
-        return detail::contained(error, [&]() -> std::optional<Descriptor> {
+        return detail::catch_oom(error, [&]() -> std::optional<Descriptor> {
             const detail::PlainPickOptions plain(options, prefer, error);
             if (error)
                 return std::nullopt;
@@ -152,7 +152,7 @@ public:
     [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options, const Metadata &prefer,
                                                   Error &error) const noexcept
     {
-        return detail::contained(error, [&] {
+        return detail::catch_oom(error, [&] {
             const detail::PlainPickOptions plain(options, prefer, error);
             gocore_etcd_service_call *begun = nullptr;
             if (!error)
@@ -190,7 +190,7 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_view_callback callback = [](void *data, const gocore_etcd_instance_listing *instances,
                                                       const gocore_etcd_error *problem) {
-            detail::guarded(
+            detail::run_handler(
                 [&] { Data::of(data)(detail::descriptors_of(instances), Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
@@ -221,31 +221,31 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     std::vector<Descriptor> instances() const
     {
-        return detail::thrown([&](Error &error) { return instances(error); });
+        return detail::or_throw([&](Error &error) { return instances(error); });
     }
     std::optional<Descriptor> pick() const
     {
-        return detail::thrown([&](Error &error) { return pick(error); });
+        return detail::or_throw([&](Error &error) { return pick(error); });
     }
     std::optional<Descriptor> pick_with(const PickOptions &options) const
     {
-        return detail::thrown([&](Error &error) { return pick_with(options, error); });
+        return detail::or_throw([&](Error &error) { return pick_with(options, error); });
     }
     std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer) const
     {
-        return detail::thrown([&](Error &error) { return pick_with(options, prefer, error); });
+        return detail::or_throw([&](Error &error) { return pick_with(options, prefer, error); });
     }
     [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options = {}, const Metadata &prefer = {}) const
     {
-        return detail::thrown([&](Error &error) { return call(options, prefer, error); });
+        return detail::or_throw([&](Error &error) { return call(options, prefer, error); });
     }
     void wait_synced(size_t min_instances = 0, Timeout timeout = {}, const CancelToken *cancel = nullptr) const
     {
-        detail::thrown([&](Error &error) { return wait_synced(min_instances, timeout, cancel, error); });
+        detail::or_throw([&](Error &error) { return wait_synced(min_instances, timeout, cancel, error); });
     }
     template <typename Handler> Subscription on_change(Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return on_change(std::forward<Handler>(handler), error); });
     }
 #endif
 
@@ -261,7 +261,7 @@ private:
                 void (*tell)(const gocore_etcd_service_view *, const gocore_etcd_instance *)) const noexcept
     {
         Error error;
-        detail::contained(error, [&] {
+        detail::catch_oom(error, [&] {
             const Descriptor without_metadata{instance.name, instance.id, instance.address};
             const detail::PlainDescriptor plain(without_metadata, error);
             gocore_etcd_instance *made = nullptr;

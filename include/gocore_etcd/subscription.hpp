@@ -61,7 +61,7 @@ inline void tell_thrown(const char *what, ErrorSink sink) noexcept
 }
 
 /// Runs a handler. Exceptions must not reach the library, so they are caught and reported.
-template <typename Call> void guarded(Call &&call, [[maybe_unused]] ErrorSink sink = ErrorSink::log) noexcept
+template <typename Call> void run_handler(Call &&call, [[maybe_unused]] ErrorSink sink = ErrorSink::log) noexcept
 {
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     try {
@@ -107,60 +107,60 @@ template <typename Handler> struct UserData {
     static Own &of(void *data) noexcept { return *static_cast<Own *>(data); }
     static void free(void *data) noexcept { delete static_cast<Own *>(data); }
     /// A C callback that runs a handler without arguments.
-    static void call(void *data) noexcept { guarded(of(data)); }
+    static void call(void *data) noexcept { run_handler(of(data)); }
 };
 
 /// Starts a call that does not block. `start(callback, user_data, user_free)` calls the C function. False on an error.
 template <typename Handler, typename Callback, typename Start>
-bool started(Handler &&handler, Error &error, Callback callback, Start &&start) noexcept
+bool start_async(Handler &&handler, Error &error, Callback callback, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
-    return contained(error, [&] {
+    return catch_oom(error, [&] {
         return start(callback, Data::make(std::forward<Handler>(handler)), Data::free) == GOCORE_ETCD_STATUS_OK;
     });
 }
 
-/// As started. The handler receives the result, whose handle `Plain` becomes a T, and the error.
+/// As start_async. The handler receives the result, whose handle `Plain` becomes a T, and the error.
 template <typename T, typename Plain, typename Handler, typename Start>
-bool completed(Handler &&handler, Error &error, Start &&start) noexcept
+bool call_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, Plain *, gocore_etcd_error *);
     const Callback callback = [](void *data, gocore_etcd_status, Plain *made, gocore_etcd_error *failure) {
         std::optional<T> taken = taken_as<T>(made);
-        guarded([&] { Data::of(data)(std::move(taken), Error(failure)); });
+        run_handler([&] { Data::of(data)(std::move(taken), Error(failure)); });
     };
-    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
-/// As started, for a call that returns nothing but success. The handler receives the error.
-template <typename Handler, typename Start> bool completed(Handler &&handler, Error &error, Start &&start) noexcept
+/// As start_async, for a call that returns nothing but success. The handler receives the error.
+template <typename Handler, typename Start> bool call_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     const gocore_etcd_done_callback callback = [](void *data, gocore_etcd_status, gocore_etcd_error *failure) {
-        guarded([&] { Data::of(data)(Error(failure)); });
+        run_handler([&] { Data::of(data)(Error(failure)); });
     };
-    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
-/// As started, for a call that returns a number. The handler receives the number and the error.
+/// As start_async, for a call that returns a number. The handler receives the number and the error.
 template <typename Number, typename Handler, typename Start>
-bool counted(Handler &&handler, Error &error, Start &&start) noexcept
+bool number_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, Number, gocore_etcd_error *);
     const Callback callback = [](void *data, gocore_etcd_status, Number number, gocore_etcd_error *failure) {
-        guarded([&] { Data::of(data)(number, Error(failure)); });
+        run_handler([&] { Data::of(data)(number, Error(failure)); });
     };
-    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
-/// As started, for a call whose result must be freed with `Free`. The handler receives a copy, which `Copied` makes,
-/// and the error. `writes`: whether the call writes. If there is no memory for the copy, the error then says that the
-/// write may have been applied.
+/// As start_async, for a call whose result must be freed with `Free`. The handler receives a copy, which `Copied`
+/// makes, and the error. `writes`: whether the call writes. If there is no memory for the copy, the error then says
+/// that the write may have been applied.
 template <typename Copy, typename Plain, void (*Free)(Plain *), Copy (*Copied)(const Plain *), bool writes = false,
           typename Handler, typename Start>
-bool copied_to(Handler &&handler, Error &error, Start &&start) noexcept
+bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, Plain *, gocore_etcd_error *);
@@ -169,10 +169,10 @@ bool copied_to(Handler &&handler, Error &error, Start &&start) noexcept
         Error problem(failure);
         Copy copy{};
         if (!problem)
-            copy = contained(problem, [&] { return Copied(plain); }, writes);
-        guarded([&] { Data::of(data)(std::move(copy), std::move(problem)); });
+            copy = catch_oom(problem, [&] { return Copied(plain); }, writes);
+        run_handler([&] { Data::of(data)(std::move(copy), std::move(problem)); });
     };
-    return started(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
 /// Subscribes a handler. `start(user_data, user_free, out)` calls the C function. Empty on an error.
@@ -180,7 +180,7 @@ template <typename Handler, typename Start>
 Subscription subscribed(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
-    return contained(error, [&] {
+    return catch_oom(error, [&] {
         void *data = Data::make(std::forward<Handler>(handler));
         gocore_etcd_subscription *subscription = nullptr;
         start(data, Data::free, &subscription);

@@ -45,7 +45,7 @@ public:
         options.no_delete = how.no_delete ? 1 : 0;
         const gocore_etcd_kv_watch_callback callback = [](void *data, const gocore_etcd_kv_update *update) {
             const WatchUpdate kept(update);
-            detail::guarded([&] { Data::of(data)(kept); });
+            detail::run_handler([&] { Data::of(data)(kept); });
         };
         return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
             gocore_etcd_kv_watch(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
@@ -56,11 +56,11 @@ public:
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     template <typename Handler> Subscription watch(const Range &range, Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return watch(range, std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return watch(range, std::forward<Handler>(handler), error); });
     }
     template <typename Handler> Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler) const
     {
-        return detail::thrown([&](Error &error) { return watch(range, how, std::forward<Handler>(handler), error); });
+        return detail::or_throw([&](Error &error) { return watch(range, how, std::forward<Handler>(handler), error); });
     }
 #endif
 };

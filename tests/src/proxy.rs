@@ -74,7 +74,7 @@ struct Shared {
     accepted: AtomicU64,
     open: AtomicU64,
     requested: AtomicU64,
-    answered: AtomicU64,
+    response_bytes: AtomicU64,
 }
 
 /// Decides whether bytes are forwarded. Connections hold its read lock while they forward, so a change waits for them.
@@ -110,7 +110,7 @@ impl Proxy {
             accepted: AtomicU64::new(0),
             open: AtomicU64::new(0),
             requested: AtomicU64::new(0),
-            answered: AtomicU64::new(0),
+            response_bytes: AtomicU64::new(0),
         });
         harness().spawn(accept(shared.clone()));
         Proxy { shared }
@@ -203,12 +203,12 @@ impl Proxy {
     pub fn traffic(&self) -> Traffic {
         // Taking the write lock waits for connections that have forwarded bytes but not counted them yet.
         self.shared.gate.send_if_modified(|_| false);
-        let Shared { accepted, open, requested, answered, .. } = &*self.shared;
+        let Shared { accepted, open, requested, response_bytes, .. } = &*self.shared;
         Traffic {
             accepted: accepted.load(Relaxed),
             open: open.load(Relaxed),
             requested: requested.load(Relaxed),
-            answered: answered.load(Relaxed),
+            answered: response_bytes.load(Relaxed),
         }
     }
 }
@@ -238,7 +238,7 @@ impl Gate {
                 Mode::Pass | Mode::Delay(_) | Mode::Refuse => true,
                 Mode::BlackHole | Mode::Cut => false,
                 Mode::HoldAnswers => direction == Direction::Request,
-                Mode::HoldRequests => direction == Direction::Answer,
+                Mode::HoldRequests => direction == Direction::Response,
             }
     }
 
@@ -271,7 +271,7 @@ async fn serve(shared: Arc<Shared>, client: TcpStream, from: SocketAddr, epoch: 
     let source = Source::new(Box::new(|| tokio::task::block_in_place(|| (shared.identify)(from))));
     match connect(&shared, epoch).await {
         // The client and the target notice the error themselves.
-        Ok(target) => drop(pump::both(&shared, client, target, &source, epoch).await),
+        Ok(target) => drop(pump::forward_both_ways(&shared, client, target, &source, epoch).await),
         Err(_) => drop(client.set_zero_linger()),
     }
     shared.open.fetch_sub(1, Relaxed);

@@ -27,7 +27,7 @@ pub(crate) struct Mismatch {
 
 impl Mismatch {
     /// Prepends `key` to the path of the mismatched value.
-    fn below(mut self, key: &str) -> Self {
+    fn prepend_key(mut self, key: &str) -> Self {
         let dot = if self.path.is_empty() || self.path.starts_with('[') { "" } else { "." };
         self.path = format!("{key}{dot}{}", self.path);
         self
@@ -330,7 +330,7 @@ fn one_variant<'de, V: Visitor<'de>>(
     let mut newest = map.entries.iter().filter(|(key, _)| is_newest(key));
     if let (Some((key, value)), None) = (newest.next(), newest.next()) {
         let variant = Variant { name: fields::variant(key, variants), value: Some(value.into()) };
-        return visitor.visit_enum(variant).map_err(|error| error.below(key));
+        return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
     }
     let mut found = map.entries.keys().map(|key| fields::variant(key, variants)).filter(|name| variants.contains(name));
     Err(match (found.next(), found.next()) {

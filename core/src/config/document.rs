@@ -106,7 +106,7 @@ impl Document {
     /// Writes the nested document as YAML, for people, as a new configuration file has it. Numbers, booleans and nulls
     /// are written as they were read.
     pub fn to_yaml(&self) -> String {
-        yaml::spell_document(&self.written())
+        yaml::write_document_as_written(&self.written())
     }
 
     /// What was ignored when the document was read, each with its place: a tag such as `!secret`, or a second document

@@ -170,8 +170,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the current one in
     /// etcd. Default: false, so that it fails to start.
     ///
-    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and only concerns the first read. A
-    /// warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that the configuration is old.
+    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
+    /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that
+    /// the configuration is old.
     pub fn start_with_last_accepted(self, enabled: bool) -> Self {
         self.set_up(|setup| setup.start_with_last_accepted = enabled)
     }

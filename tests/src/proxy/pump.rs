@@ -23,12 +23,12 @@ pub(super) enum Direction {
     /// Client to target.
     Request,
     /// Target to client.
-    Answer,
+    Response,
 }
 
 /// Forwards both directions. Returns `Ok` after both sides have closed, and `Err` if the connection broke or was cut;
 /// it is then reset.
-pub(super) async fn both(
+pub(super) async fn forward_both_ways(
     shared: &Shared,
     client: TcpStream,
     target: TcpStream,
@@ -44,8 +44,8 @@ pub(super) async fn both(
         Pump { gate, direction, source, epoch, counter, queue: Queue::default() }
     };
     let requests = pump(Direction::Request, &shared.requested).run(&client_out, &mut target_in);
-    let answers = pump(Direction::Answer, &shared.answered).run(&target_out, &mut client_in);
-    let ended = tokio::try_join!(requests, answers);
+    let responses = pump(Direction::Response, &shared.response_bytes).run(&target_out, &mut client_in);
+    let ended = tokio::try_join!(requests, responses);
     if ended.is_err() {
         // Reset both sides. Dropping the halves would close them normally.
         for half in [client_in, target_in] {

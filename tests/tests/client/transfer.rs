@@ -19,7 +19,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(60);
 const TTL: Duration = Duration::from_secs(20);
 
-/// Moves the leadership until plain writers, one for each member, were refused `refusals` times because of it.
+/// Moves the leadership until writers that use etcd-client, one for each member, were refused `refusals` times because of it.
 async fn transfer_repeatedly(cluster: &Cluster, refusals: u32) {
     let refused = Arc::new(AtomicU32::new(0));
     let mut writers = JoinSet::new();
@@ -28,8 +28,8 @@ async fn transfer_repeatedly(cluster: &Cluster, refusals: u32) {
         writers.spawn(async move {
             loop {
                 let put = timeout(SHORT_TIMEOUT, kv.put("/plain", "v", None));
-                let words = put.await.map_or(String::new(), |put| put.err().map_or(String::new(), |e| e.to_string()));
-                refused.fetch_add(u32::from(words.contains("raft proposal dropped")), Ordering::Relaxed);
+                let message = put.await.map_or(String::new(), |put| put.err().map_or(String::new(), |e| e.to_string()));
+                refused.fetch_add(u32::from(message.contains("raft proposal dropped")), Ordering::Relaxed);
                 sleep(Duration::from_millis(1)).await;
             }
         });
@@ -41,7 +41,7 @@ async fn transfer_repeatedly(cluster: &Cluster, refusals: u32) {
     };
     let start_time = Instant::now();
     while refused.load(Ordering::Relaxed) < refusals {
-        assert!(start_time.elapsed() < TIMEOUT, "only {refused:?} writes met a transfer");
+        assert!(start_time.elapsed() < TIMEOUT, "only {refused:?} writes were refused during a transfer");
         let leader = cluster.leader().await;
         let next = id((leader + 1) % cluster.size());
         // This fails if the leadership has just moved by itself.

@@ -5,8 +5,8 @@
 
 mod c;
 mod elsewhere;
-mod packages;
 mod program;
+mod python_and_rust;
 
 use std::env;
 use std::fs;

@@ -53,7 +53,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
             Written::Map(map) if map.from_dots => seed.deserialize(Branch { map, key: &mut key, entries: self }),
             other => seed.deserialize(Node::from(other)),
         };
-        let value = value.map_err(|error| error.below(&key))?;
+        let value = value.map_err(|error| error.prepend_key(&key))?;
         Ok(Some((read_key(&key, key_seed)?, value)))
     }
 
@@ -64,7 +64,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Mismatch> {
         match self.value.take() {
-            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.below(&key)),
+            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.prepend_key(&key)),
             None => Err(Mismatch::custom("a value was asked for before its key")),
         }
     }
@@ -75,7 +75,7 @@ fn read_key<'de, K: DeserializeSeed<'de>>(key: &Cow<'de, str>, seed: K) -> Resul
         Cow::Borrowed(text) => seed.deserialize(Node::from(*text)),
         joined => seed.deserialize(CowStrDeserializer::new(joined.clone())),
     }
-    .map_err(|error| error.below(key))
+    .map_err(|error| error.prepend_key(key))
 }
 
 /// A nested map that is either a value itself, or contains the rest of its key and several values.

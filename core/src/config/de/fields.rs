@@ -21,13 +21,13 @@ pub(super) fn variant<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
 pub(super) struct Fields<'de> {
     entries: btree_map::Iter<'de, String, Written>,
     /// The fields without a key of exactly their name, by their normalized name.
-    open: HashMap<String, &'static str>,
+    unmatched: HashMap<String, &'static str>,
     value: Option<(&'de str, &'de Written)>,
 }
 
 impl<'de> Fields<'de> {
     pub(super) fn new(entries: &'de Entries, fields: &'static [&'static str]) -> Self {
-        let mut open = HashMap::new();
+        let mut unmatched = HashMap::new();
         if !entries.keys().all(|key| fields.contains(&key.as_str())) {
             // serde lists aliases as fields. If one of them matches a key exactly, the others must not match similar
             // keys.
@@ -36,11 +36,11 @@ impl<'de> Fields<'de> {
             for field in fields {
                 let folded = fold(field);
                 if !taken.contains(&folded) {
-                    open.entry(folded).or_insert(*field);
+                    unmatched.entry(folded).or_insert(*field);
                 }
             }
         }
-        Self { entries: entries.iter(), open, value: None }
+        Self { entries: entries.iter(), unmatched, value: None }
     }
 }
 
@@ -50,13 +50,13 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Mismatch> {
         let Some((key, value)) = self.entries.next() else { return Ok(None) };
         self.value = Some((key, value));
-        let name = if self.open.is_empty() { None } else { self.open.remove(&fold(key)) };
-        seed.deserialize(Node::from(name.unwrap_or(key))).map(Some).map_err(|error| error.below(key))
+        let name = if self.unmatched.is_empty() { None } else { self.unmatched.remove(&fold(key)) };
+        seed.deserialize(Node::from(name.unwrap_or(key))).map(Some).map_err(|error| error.prepend_key(key))
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Mismatch> {
         match self.value.take() {
-            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.below(key)),
+            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.prepend_key(key)),
             None => Err(Mismatch::custom("a value was asked for before its key")),
         }
     }

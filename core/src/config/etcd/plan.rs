@@ -6,7 +6,7 @@
 use super::leaves::{Leaf, Leaves, Stored};
 use super::name;
 use crate::config::flatten;
-use crate::config::yaml::spell_leaf;
+use crate::config::yaml::write_leaf_as_written;
 use crate::keyspace::prefix_end;
 use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 
@@ -123,7 +123,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
             }
             value.keep_texts_of(before);
         }
-        let text = spell_leaf(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
+        let text = write_leaf_as_written(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PUT);
         (key, leaf)
     };

@@ -80,7 +80,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
 pub(super) fn edit(bytes: &[u8], changes: &[Change], wanted: &WrittenMap) -> Option<Vec<u8>> {
     let file = decode(bytes).ok()?;
     let text = if changes.is_empty() { file.text.clone() } else { yaml::edit_document(&file.text, changes)? };
-    let text = yaml::respell(&text, &Written::Map(wanted.clone()))?;
+    let text = yaml::restore_written_form(&text, &Written::Map(wanted.clone()))?;
     let edited = file.encode(&text)?;
     // A new letter may be unreadable in a code page.
     (file.encoding != Encoding::CodePage || decode(&edited).is_ok_and(|edited| edited.text == text)).then_some(edited)

@@ -82,7 +82,7 @@ impl Place {
                 if written.is_some() {
                     tracing::warn!(file = self.shown, "the file was rewritten without its comments");
                 }
-                yaml::spell_document(&wanted).into_bytes()
+                yaml::write_document_as_written(&wanted).into_bytes()
             });
             let new = NewFile::write(&self.file, &content).map_err(|error| self.unsaved(error))?;
             if self.existing(self.read_now())? != bytes {

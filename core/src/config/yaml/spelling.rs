@@ -12,7 +12,7 @@ use crate::config::value::Value;
 use crate::config::written::{Written, WrittenMap};
 
 /// Writes one value on one line, with the text of its scalars.
-pub(crate) fn spell_leaf(value: &Written) -> String {
+pub(crate) fn write_leaf_as_written(value: &Written) -> String {
     match value {
         Written::Scalar { text: Some(text), .. } => text.clone(),
         Written::Scalar { value, text: None } => write_leaf(value),
@@ -21,12 +21,12 @@ pub(crate) fn spell_leaf(value: &Written) -> String {
 }
 
 /// Writes a document for people, with the text of its scalars.
-pub(crate) fn spell_document(root: &WrittenMap) -> String {
+pub(crate) fn write_document_as_written(root: &WrittenMap) -> String {
     spelled(write_document(&root.values()), &Written::Map(root.clone()))
 }
 
 fn spelled(text: String, wanted: &Written) -> String {
-    if has_own_spelling(wanted) { respell(&text, wanted).unwrap_or(text) } else { text }
+    if has_own_spelling(wanted) { restore_written_form(&text, wanted).unwrap_or(text) } else { text }
 }
 
 /// Whether a scalar was written differently than the writers would do it.
@@ -41,7 +41,7 @@ fn has_own_spelling(value: &Written) -> bool {
 
 /// Changes the scalars in a text that has the values of `wanted` to the text that they have there. None if that is
 /// impossible, for example because two of them share an anchor.
-pub(crate) fn respell(text: &str, wanted: &Written) -> Option<String> {
+pub(crate) fn restore_written_form(text: &str, wanted: &Written) -> Option<String> {
     let tree = Tree::read(text, MAX_NODES).ok()?;
     let mut changes = Vec::new();
     add_changes(&tree, 0, wanted, false, &mut changes)?;

@@ -26,7 +26,7 @@ impl<S> DelayedPingAck<S> {
 
     /// Returns Pending for one tick if `bytes` holds nothing but an acknowledgement. h2 keeps the bytes and appends
     /// whatever else it has to send by then.
-    fn poll_turn(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<()> {
+    fn poll_delay(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<()> {
         let waits = bytes.len() == ACK.len() + 8 && bytes.starts_with(&ACK) && !self.has_waited;
         self.has_waited = waits;
         // Polled once, `yield_now` wakes this task after all others that are ready and after a check for new input.
@@ -36,7 +36,7 @@ impl<S> DelayedPingAck<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for DelayedPingAck<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        ready!(self.poll_turn(cx, bytes));
+        ready!(self.poll_delay(cx, bytes));
         Pin::new(&mut self.inner).poll_write(cx, bytes)
     }
 
@@ -46,7 +46,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for DelayedPingAck<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         if let [bytes] = slices {
-            ready!(self.poll_turn(cx, bytes));
+            ready!(self.poll_delay(cx, bytes));
         }
         Pin::new(&mut self.inner).poll_write_vectored(cx, slices)
     }

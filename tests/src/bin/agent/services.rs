@@ -14,10 +14,10 @@ pub(crate) struct Services {
 }
 
 impl Services {
-    /// Executes a command about services. Returns false if `what` is another command.
-    pub(crate) async fn execute(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
+    /// Executes a command about services. Returns false if `operation` is another command.
+    pub(crate) async fn execute(&mut self, client: &Client, operation: &str, command: &Value) -> Result<bool> {
         let text = |field: &str| command[field].as_str().unwrap_or_default();
-        match (what, &self.registration) {
+        match (operation, &self.registration) {
             ("register", _) => {
                 let ttl = Duration::from_millis(command["ttl_ms"].as_u64().unwrap_or(0));
                 let mut instance = Descriptor::new(text("name"), text("id"), text("address"));
@@ -41,7 +41,8 @@ impl Services {
             }
             ("discover", _) => {
                 let found = client.discover(text("name")).await?;
-                let instances = found.instances.iter().map(|it| format!("{}={}{}", it.id, it.address, tags(it)));
+                let instances =
+                    found.instances.iter().map(|it| format!("{}={}{}", it.id, it.address, format_metadata(it)));
                 let instances = instances.collect::<Vec<_>>().join(" ");
                 emit(json!({"event": "instances", "instances": instances, "revision": found.revision}));
             }
@@ -58,7 +59,7 @@ impl Services {
     }
 }
 
-fn tags(instance: &Descriptor) -> String {
+fn format_metadata(instance: &Descriptor) -> String {
     instance.metadata.iter().map(|(key, value)| format!("?{key}={value}")).collect()
 }
 
@@ -76,7 +77,7 @@ async fn report_events(mut watch: ServiceWatch) {
                 "type": format!("{:?}", event.kind).to_lowercase(),
                 "id": event.info.id,
                 "address": event.info.address,
-                "metadata": tags(&event.info),
+                "metadata": format_metadata(&event.info),
                 "revision": event.revision,
                 "at_ns": now(),
             })),
