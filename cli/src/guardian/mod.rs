@@ -40,6 +40,7 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 
 pub(crate) use self::message::Program;
 use self::message::{Report, Request};
+pub(crate) use self::tree::descendants_of;
 use self::witness::Witness;
 use crate::failure::{self, Failure, Outcome};
 

@@ -70,6 +70,11 @@ fn descendants() -> Vec<i32> {
     Some(children(own + 1, own + NEAR_PIDS)).filter(|near| !near.is_empty()).unwrap_or_else(|| children(1, MAX_PID))
 }
 
+/// The processes below another one. Empty without a list of the machine's processes.
+pub(crate) fn descendants_of(pid: i32) -> Vec<i32> {
+    below(pid, &parents().unwrap_or_default())
+}
+
 fn has_child(kind: libc::idtype_t, pid: i32) -> bool {
     let mut info = std::mem::MaybeUninit::zeroed();
     // SAFETY: the pointer is valid. With these flags, the call neither waits nor reaps.

@@ -2,9 +2,8 @@
 //! their results mean.
 
 use std::io;
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,12 +11,13 @@ use clap::Args;
 use gocore_etcd_core::{Error, ErrorKind, HealthCheck};
 use http::Uri;
 use tokio::io::AsyncReadExt;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
 use crate::failure::Outcome;
+use crate::guardian::descendants_of;
 use crate::http::{self as web, Tls};
 use crate::settings::duration;
 use crate::stderr::Stderr;
@@ -108,11 +108,10 @@ async fn check_command(script: &str) -> Result<(), String> {
     // If the parent has set SIGCHLD to be ignored, the exit status is lost until there is a handler.
     drop(signal(SignalKind::child()));
     let not_started = |error| format!("could not be started: {error}");
-    let group = ProcessGroup::new().map_err(not_started)?;
     let mut command = Command::new("/bin/sh");
     command.arg("-c").arg(script).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-    let mut child = command.process_group(group.id()).spawn().map_err(not_started)?;
-    let (stderr, mut message) = (child.stderr.take(), Vec::new());
+    let mut processes = Processes::start(command).map_err(not_started)?;
+    let (stderr, mut message) = (processes.shell.stderr.take(), Vec::new());
     let reading = async {
         if let Some(mut stderr) = stderr {
             // Read errors are ignored: the message only adds detail to the exit status.
@@ -124,9 +123,9 @@ async fn check_command(script: &str) -> Result<(), String> {
     let status = tokio::select! {
         biased;
         status = reading => status,
-        status = child.wait() => status.map_err(|error| format!("could not be awaited: {error}"))?,
+        status = processes.shell.wait() => status.map_err(|error| format!("could not be awaited: {error}"))?,
     };
-    drop(group);
+    drop(processes);
     match String::from_utf8_lossy(&message).trim() {
         _ if status.success() => Ok(()),
         "" => Err(format!("failed ({status})")),
@@ -135,32 +134,37 @@ async fn check_command(script: &str) -> Result<(), String> {
 }
 
 /// The processes of one check. Dropping this kills what is left of them, also at the check's timeout.
-struct ProcessGroup {
-    /// A shell that kills the group when its input ends, as it does when this program is killed.
-    leader: Child,
+struct Processes {
+    shell: Child,
+    group: i32,
+    /// Kills the group when its input ends, as it does when this program is killed.
+    watcher: Option<Child>,
 }
 
-impl ProcessGroup {
-    fn new() -> io::Result<Self> {
-        let mut leader = std::process::Command::new("/bin/sh");
-        leader.args(["-c", "read _; kill -s KILL 0"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        Ok(Self { leader: leader.process_group(0).spawn()? })
-    }
-
-    fn id(&self) -> i32 {
-        self.leader.id().cast_signed()
+impl Processes {
+    fn start(mut command: Command) -> io::Result<Self> {
+        let shell = command.process_group(0).spawn()?;
+        let group = shell.id().ok_or(io::ErrorKind::NotFound)?.cast_signed();
+        let mut processes = Self { shell, group, watcher: None };
+        let mut watcher = Command::new("/bin/sh");
+        watcher.args(["-c", &format!("read _; kill -s KILL -- -{group}")]).process_group(0).kill_on_drop(true);
+        processes.watcher = Some(watcher.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?);
+        Ok(processes)
     }
 }
 
-impl Drop for ProcessGroup {
+impl Drop for Processes {
     fn drop(&mut self) {
-        let group = -self.id();
+        // Some leave the group, as `timeout` does. They can be found while the shell runs.
+        let others = self.shell.id().map(|_| descendants_of(self.group)).unwrap_or_default();
+        let mut killed = [vec![-self.group], others].concat();
         // SAFETY: the call takes no pointer.
-        if unsafe { libc::kill(group, libc::SIGKILL) } == 0 {
+        killed.retain(|pid| unsafe { libc::kill(*pid, libc::SIGKILL) } == 0);
+        if !killed.is_empty() {
             // This process is a subreaper, so orphans of the check become its children.
             // SAFETY: the status may be NULL.
-            let reap = move || while unsafe { libc::waitpid(group, std::ptr::null_mut(), 0) } > 0 {};
-            drop(std::thread::Builder::new().spawn(reap));
+            let reap = |pid| while unsafe { libc::waitpid(pid, std::ptr::null_mut(), 0) } > 0 {};
+            drop(std::thread::Builder::new().spawn(move || killed.into_iter().for_each(reap)));
         }
     }
 }

@@ -155,3 +155,14 @@ async fn a_running_check_command_does_not_survive_the_program() {
     Job::signal(job.pid(), libc::SIGKILL);
     assert_eq!(job.remaining_output().await, "");
 }
+
+#[tokio::test]
+async fn a_check_command_is_killed_at_its_timeout_also_outside_its_process_group() {
+    let shell = Shell::open().await;
+    let check = "exec >/proc/$PPID/fd/1; timeout 1000 sh -c 'echo checking; exec sleep 1000'; exit";
+    let check = ["--check-command", check, "--check-timeout", "1s", "--", "sleep", "1000"];
+    let mut job = shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..]].concat());
+    assert_eq!([job.line().await, job.line().await], ["checking", "checking"]);
+    Job::signal(job.pid(), libc::SIGTERM);
+    job.remaining_output().await;
+}
