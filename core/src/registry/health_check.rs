@@ -138,7 +138,16 @@ impl HealthCheck {
         };
         // In a separate task, so that a panic affects nothing else, and the timeout fires even if the check blocks its
         // thread.
-        match Deadline::after(timeout).limit(AbortOnDropHandle::new(tasks.read(check))).await {
+        let mut running = AbortOnDropHandle::new(tasks.read(check));
+        let mut result = Deadline::after(timeout).limit(&mut running).await;
+        if result.is_err() {
+            // On a busy runtime, the task may have its result already, and only wait for its turn.
+            tokio::task::yield_now().await;
+            if running.is_finished() {
+                result = Ok(running.await);
+            }
+        }
+        match result {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(ended)) if ended.is_panic() => panicked(),
             Ok(Err(_)) => None,

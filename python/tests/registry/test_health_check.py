@@ -32,7 +32,8 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
     until(lambda: registration.state is RegistrationState.PAUSED)
     returns.set()
     until(lambda: registration.state is RegistrationState.REGISTERED)
-    for fails in (lambda: None, lambda: 1 / 0, asynchronous, ConnectionError, lambda: (False, "down")):
+    true_failures = (ConnectionError, lambda: ConnectionError, lambda: (False, "down"))
+    for fails in (lambda: None, lambda: 1 / 0, asynchronous, *true_failures):
         health[0] = fails
         until(lambda: registration.state is RegistrationState.PAUSED)
         registration.resume()

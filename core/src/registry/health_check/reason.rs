@@ -21,8 +21,8 @@ pub(super) fn for_log(reason: &str) -> String {
 /// Hides the user information and the query, if the word contains a URL.
 fn without_url_secrets(word: &str) -> String {
     let Some((scheme, rest)) = word.split_once("://") else {
-        // MySQL's `user:password@tcp(db:3306)/name` has no scheme.
-        let place = word.rsplit_once('@').filter(|(user, _)| user.contains(':'));
+        // MySQL's `user:password@tcp(db:3306)/name` and Oracle's `user/password@db` have no scheme.
+        let place = word.rsplit_once('@').filter(|(user, _)| user.contains([':', '/']));
         return place.map_or_else(|| word.to_owned(), |(_, place)| format!("{HIDDEN}@{place}"));
     };
     // Passwords are not always escaped, so they may contain `/`, `?` and `@`.
@@ -48,6 +48,7 @@ fn without_secret_values(line: &str) -> String {
         shown.push_str(HIDDEN);
         rest = match value.chars().next().filter(|first| QUOTES.contains(first)) {
             Some(quote) => value[1..].split_once(quote).map_or("", |(_, after)| after),
+            None if value.starts_with('{') => value.split_once('}').map_or("", |(_, after)| after),
             None => value.find([' ', ';']).map_or("", |end| &value[end..]),
         };
     }

@@ -36,6 +36,7 @@ fn a_reason_has_no_credentials() {
         ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://***@db:5432/x today"),
         ("https://h/health?sig=s3cret&a=b failed", "https://h/health?*** failed"),
         ("no app:s3cret@tcp(db:3306)/x for me@example.org", "no ***@tcp(db:3306)/x for me@example.org"),
+        ("app/s3cret@db:1521/x Pwd={s3;cret};Port=1", "***@db:1521/x Pwd=***;Port=1"),
         ("host=db password=s3cret user=app", "host=db password=*** user=app"),
         ("Server=db;Pwd=s3cret;Port=1", "Server=db;Pwd=***;Port=1"),
         ("{'api_key': 'a s3cret', 'é': 1}", "{'api_key': ***, 'é': 1}"),

@@ -65,9 +65,11 @@ class HealthCheck:
 
 def failure_of(result: object) -> str | None:
     """Return why this result is a failure; None if it is not."""
-    # These two are true values, but mean a failure.
+    # These are true values, but mean a failure.
     if isinstance(result, Exception):
         return f"it returned {_described(result)}"
+    if isinstance(result, type) and issubclass(result, Exception):
+        return f"it returned {result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
         return "it returned a tuple that starts with False"
     if decision(result):
