@@ -280,17 +280,16 @@ class Service(BaseSettings):
     replicas: list[Database] = []
 
 
-def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager, place, monkeypatch):
-    monkeypatch.setenv("APP_DB__PASSWORD", "hush")
-    monkeypatch.setenv("APP_PORT", "82")
-    refused = r"Service\.password has its value from the environment"
-    place.write("port: 81\ndb: {password: stored}")
-    settings = manager(Service)
+def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager, place, tmp_path):
+    file = tmp_path / "dotenv"
+    file.write_text("APP_DB__PASSWORD=hush\nAPP_DB__HOST=here\nAPP_PORT=82\n")
+    place.write("port: 81\ndb: {host: there}")
+    settings = manager(Service(_env_file=file))
     settings.read()
-    with pytest.raises(InvalidArgumentError, match=refused):
-        settings.write(Service(port=4))
-    place.write("port: 81")
-    with pytest.raises(InvalidArgumentError, match=refused):
+    with pytest.raises(InvalidArgumentError, match=r"Service\.db\.host has its value from the environment"):
+        settings.write(Service(_env_file=file, port=4))
+    with pytest.raises(InvalidArgumentError, match="would store the password"):
         settings.update(lambda newest: newest.replicas.append(newest.db.model_copy(update={"host": "b"})))
-    settings.write(Service())
-    assert FileSource(place.path, "app").load().flat() == {"port": 82}
+    settings.update(lambda newest: setattr(newest.db, "host", "here"))
+    settings.write(Service(_env_file=file))
+    assert FileSource(place.path, "app").load().flat() == {"port": 82, "db.host": "here"}

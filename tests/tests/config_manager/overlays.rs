@@ -93,12 +93,20 @@ async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_con
 #[tokio::test]
 async fn a_copy_of_a_section_does_not_store_the_secrets_of_an_overlay() {
     let base = Directory::with("replicas: []\n");
-    let overlay = Directory::with("db: {host: a, password: hush, url: 'pg://u:hush@a'}");
-    let manager = Manager::new("app", json!({"db": {}, "replicas": []}))
+    let overlay = Directory::with("db: {password: former}");
+    let manager = Manager::new("app", json!({"db": {"token": ""}, "replicas": []}))
         .path(base.path())
         .overlay(FileSource::new(overlay.path(), "app").expect("a source"));
     let add = async |replica: Value| manager.update(|now| json!({"db": now["db"], "replicas": [replica]})).await;
-    for replica in [json!({"host": "b", "password": "hush"}), json!({"url": "pg://u:hush@a?ssl=1"})] {
+    manager.read().await.expect("read");
+    overlay.write("db: {host: a, password: hush, url: 'pg://u:hush@a', token: 123, secrets: {mail: hush}}");
+    for replica in [
+        json!({"host": "b", "password": "hush"}),
+        json!({"password": "former"}),
+        json!({"url": "pg://u:hush@a?ssl=1"}),
+        json!({"token": "123"}),
+        json!({"secrets": {"mail": "hush"}}),
+    ] {
         let error = add(replica).await.expect_err("a secret");
         assert!(error.kind() == ErrorKind::InvalidArgument && !error.to_string().contains("hush"), "{error}");
     }

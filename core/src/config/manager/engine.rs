@@ -16,7 +16,6 @@ use super::setup::{SavedDefaults, Settings, Setup};
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
-use super::upper_values::check_copied_secrets;
 use crate::config::document::Document;
 use crate::config::edit::{Edit, blind_leaf_edits, leaf_edits, own, without};
 use crate::config::flatten::check;
@@ -213,18 +212,15 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         if !is_strict {
             let paths = self.0.former_values().remove_from(wanted, &given.document, &upper)?;
             if !paths.is_empty() {
-                tracing::warn!(
-                    name = settings.name,
-                    ?paths,
-                    "former values of an overlay are not stored; `update` would"
-                );
+                tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
             }
         }
-        let copied = check_copied_secrets(wanted, &given.document, &upper, &self.0.layers().base().values());
+        let (unsaved, stored) = (settings.unsaved_defaults(), self.0.layers().base().values());
+        let secrets = self.0.former_values().check_secrets(wanted, &given.document, [&upper, &unsaved], &stored);
         let mut whole = own(wanted, &given.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
-            SavedDefaults::Only(saved) => whole = without(&whole, &without(settings.defaults.nested(), saved.nested())),
+            SavedDefaults::Only(_) => whole = without(&whole, &unsaved),
             SavedDefaults::None | SavedDefaults::NoneOf(_) => whole = without(&whole, settings.defaults.nested()),
         }
         let known = given.base.as_ref().map(|base| Arc::new(base.values()));
@@ -240,7 +236,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let foreign = settings.foreign(&given.merged, given.base.as_deref());
         let candidate =
             Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
-        copied?;
+        // After the checks of lists, whose errors say more.
+        secrets?;
         // A higher layer may hide a wrong value from the candidate.
         let mut written = (*document.written()).clone();
         settings.conform(&mut written);

@@ -150,7 +150,7 @@ fn is_duration(default: &str) -> bool {
 
 /// Whether a normalized key or path suggests that its value is a secret.
 pub(super) fn is_secret_name(name: &str) -> bool {
-    SECRET_WORDS.iter().any(|word| name.contains(word)) || name.ends_with("key") || name.ends_with("keys")
+    SECRET_WORDS.iter().any(|word| name.contains(word)) || ["key", "keys", "pw"].iter().any(|end| name.ends_with(end))
 }
 
 fn may_contain_secret(value: &Value) -> bool {

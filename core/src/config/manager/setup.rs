@@ -129,6 +129,16 @@ impl Settings {
         })
     }
 
+    /// The defaults that must not be saved: secrets, and values from the environment of this process.
+    pub(super) fn unsaved_defaults(&self) -> Map {
+        match &self.saved_defaults {
+            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => {
+                without(self.defaults.nested(), public.nested())
+            }
+            SavedDefaults::All | SavedDefaults::None => Map::new(),
+        }
+    }
+
     /// The values of `merged` that come neither from `base` nor from a default that may be saved.
     pub(super) fn foreign(&self, merged: &WrittenMap, base: Option<&WrittenMap>) -> Map {
         let public = match &self.saved_defaults {

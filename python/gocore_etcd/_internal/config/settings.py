@@ -40,9 +40,7 @@ class Form(Generic[T]):
         self.like: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
-        self._local_lists = {
-            path: value for path, value in self.defaults.flat().items() if isinstance(value, list) and path not in shown
-        }
+        self._local = {path: value for path, value in self.defaults.flat().items() if path not in shown}
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -65,18 +63,29 @@ class Form(Generic[T]):
 
         A class of pydantic-settings can give the environment precedence. The core does not see that.
         """
-        local = self._local_lists.items()
+        local = ((path, value) for path, value in self._local.items() if isinstance(value, list))
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
-    def check_written(self, settings: T, before: Document, after: Document) -> None:
-        """Raise ValueError if a write would store what a class of pydantic-settings has read from its sources."""
+    def check_written(self, settings: T, current: T, before: Document, after: Document) -> None:
+        """Raise ValueError if a write would store what a new object of pydantic-settings has read from its sources."""
         for kind in {type(part) for part in parts(settings) if hasattr(type(part), "settings_customise_sources")}:
-            old, new = _entries(before.nested()), _entries(after.nested())
-            for key, value in _entries(own_values(kind)):
-                # The program may well choose the same number or boolean as the environment.
-                may_be_chosen = kind is type(settings) and not (value and isinstance(value, str | list))
-                if not may_be_chosen and new.count((key, value)) > old.count((key, value)):
-                    raise ValueError(f"{kind.__name__}.{key} has its value from the environment, which is never stored")
+            if kind is type(settings):
+                keys = self._replaced_by_environment(settings, current, before, after)
+            else:
+                own = own_values(kind).items()
+                keys = [key for key, value in own if _count(after, key, value) > _count(before, key, value)]
+            if keys:
+                raise ValueError(f"{kind.__name__}.{keys[0]} has its value from the environment, which is never stored")
+
+    def _replaced_by_environment(self, settings: Any, current: Any, before: Document, after: Document) -> list[str]:
+        """Return the paths of the strings and lists that have changed to a value from the class's own sources."""
+        # All fields are set in a copy of the current settings. There, such a value is the program's choice, unless it
+        # is a secret.
+        is_copy = settings.model_fields_set >= current.model_fields_set
+        chosen = Document(dumped(settings, secrets=False)).flat() if is_copy else {}
+        own = [*self._local.items(), *Document(own_values(type(settings))).flat().items()]
+        changed = [(path, value) for path, value in own if after.get(path) == value != before.get(path)]
+        return [path for path, value in changed if value and isinstance(value, str | list) and path not in chosen]
 
     def _without_required(self, settings: Settings) -> Document:
         document = Document(settings)
@@ -108,10 +117,10 @@ class Form(Generic[T]):
             raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
 
 
-def _entries(values: dict[str, Any]) -> list[tuple[str, Any]]:
-    """Return the entries of all maps at any depth, except those that are maps themselves."""
-    maps = (part for part in parts(values) if isinstance(part, dict))
-    return [(key, value) for each in maps for key, value in each.items() if not isinstance(value, dict)]
+def _count(document: Document, key: str, value: object) -> int:
+    """Return how many maps in a document have this entry."""
+    maps = (part for part in parts(document.nested()) if isinstance(part, dict))
+    return sum(key in each and each[key] == value for each in maps)
 
 
 def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:

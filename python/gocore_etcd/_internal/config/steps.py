@@ -131,8 +131,9 @@ class ManagerSteps(Generic[T]):
                 self._validated(written, like)
             accepted = self._validated(candidate.document, like)
             if like is not None:
-                before = self._in_force().merged
-                self._form.check_written(like, self._form.defaults if before is None else before, candidate.document)
+                in_force = self._in_force()
+                before = self._form.defaults if in_force.merged is None else in_force.merged
+                self._form.check_written(like, in_force.settings, before, candidate.document)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
