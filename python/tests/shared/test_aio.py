@@ -12,6 +12,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import Client, ClosedError, WrongContextError, aio
+from gocore_etcd._internal.shared import call_async
 
 
 def test_a_client_connects_when_it_is_awaited_or_entered(endpoint):
@@ -220,3 +221,19 @@ def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run,
 
     run(scenario)
     assert client.kv.get("/none") is None, "a close that was refused closes nothing"
+
+
+def test_a_handler_whose_event_comes_in_the_last_turn_of_the_loop_causes_no_warning(client, caplog):
+    async def never_started():
+        raise AssertionError
+
+    def last_turn():
+        call_async._mailbox("test").run(never_started())
+        loop.stop()
+
+    loop = asyncio.new_event_loop()
+    loop.call_soon(last_turn)
+    loop.run_forever()
+    loop.close()
+    gc.collect()
+    assert "destroyed" not in caplog.text

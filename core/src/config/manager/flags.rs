@@ -92,7 +92,9 @@ pub(super) fn all(fields: &Map, required: &[Vec<String>], options: &FlagOptions)
         let path = fold(&flag.path.join("."));
         let description = options.descriptions.iter().find(|(other, _)| fold(other) == path);
         let is_secret = options.secrets.iter().any(|secret| is_below(flag, secret))
-            || is_secret_name(&path)
+            || SECRET_WORDS.iter().any(|word| path.contains(word))
+            || path.ends_with("key")
+            || path.ends_with("keys")
             || may_contain_secret(&flag.default);
         let note = match &flag.default {
             _ if required.contains(&flag.path) => "(required)".to_owned(),
@@ -146,11 +148,6 @@ fn is_duration(default: &str) -> bool {
         rest.contains(|c: char| c.is_ascii_digit()) && rest.ends_with(char::is_alphabetic) && rest.chars().all(is_part)
     });
     is_iso || (default != "0" && !is_amount && parse_duration(default).is_some())
-}
-
-/// Whether a normalized key or path suggests that its value is a secret.
-pub(super) fn is_secret_name(name: &str) -> bool {
-    SECRET_WORDS.iter().any(|word| name.contains(word)) || ["key", "keys", "pw"].iter().any(|end| name.ends_with(end))
 }
 
 fn may_contain_secret(value: &Value) -> bool {
