@@ -10,7 +10,7 @@ use super::letter_case::fold;
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
-const OP: &str = "config.write";
+pub(super) const OP: &str = "config.write";
 
 /// Why the change of a list is refused.
 const COPIES_VALUES: &str = "has values from an override, a flag, the environment, an overlay or a secret default, \

@@ -268,7 +268,7 @@ def test_what_a_nested_settings_class_takes_from_the_environment_is_not_stored(m
     assert FileSource(place.path, "app").load().flat() == {"upstreams": [{"name": "c"}, {"name": "b"}]}
 
 
-class Database(pydantic.BaseModel):
+class Replica(pydantic.BaseModel):
     host: str = ""
     password: str = ""
 
@@ -276,8 +276,8 @@ class Database(pydantic.BaseModel):
 class Service(BaseSettings):
     model_config = {"env_prefix": "APP_", "env_nested_delimiter": "__"}
     port: int = 80
-    db: Database = Database()
-    replicas: list[Database] = []
+    db: Replica = Replica()
+    replicas: list[Replica] = []
 
 
 def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager, place, tmp_path):
@@ -293,3 +293,21 @@ def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager,
     settings.update(lambda newest: setattr(newest.db, "host", "here"))
     settings.write(Service(_env_file=file))
     assert FileSource(place.path, "app").load().flat() == {"port": 82, "db.host": "here"}
+
+
+class Tenant(pydantic.BaseModel):
+    sort_key: str = ""
+    stripe: pydantic.SecretStr | None = None
+
+
+class Tenants(pydantic.BaseModel):
+    tenants: dict[str, Tenant] = {}
+
+
+def test_a_copy_of_an_overridden_section_is_refused_only_for_its_secret(manager, place):
+    place.write("tenants: {}")
+    settings = manager(Tenants, overrides={"tenants": {"a": {"sort_key": "name", "stripe": "hush"}}})
+    with pytest.raises(InvalidArgumentError, match="would store the stripe"):
+        settings.update(lambda newest: newest.tenants.update(b=newest.tenants["a"]))
+    settings.update(lambda newest: newest.tenants.update(b=Tenant(sort_key="name")))
+    assert FileSource(place.path, "app").load()["tenants.b.sort_key"] == "name"

@@ -79,6 +79,12 @@ async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_con
     manager.write(settings("first", 2)).await.expect("write");
     assert_eq!((base.read().as_str(), manager.get().host.as_str()), ("server: {port: 2}\n", "second"));
 
+    overlay.write("host: second\nmax_connections: 11");
+    let stale = manager.read().await.expect("read");
+    overlay.write("host: second");
+    manager.read().await.expect("read");
+    assert_eq!(manager.write((*stale).clone()).await.expect_err("a number too").kind(), ErrorKind::Conflict);
+
     overlay.write("max_connections: 10");
     manager.read().await.expect("read");
     let error = manager.write(settings("second", 3)).await.expect_err("the overlay has changed");

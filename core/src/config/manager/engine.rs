@@ -16,8 +16,9 @@ use super::setup::{SavedDefaults, Settings, Setup};
 use super::shared_state::{InForce, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
+use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, blind_leaf_edits, leaf_edits, own, without};
+use crate::config::edit::{Edit, blind_leaf_edits, find, leaf_edits, own, without};
 use crate::config::flatten::check;
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
@@ -215,12 +216,19 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
             }
         }
-        let (unsaved, stored) = (settings.unsaved_defaults(), self.0.layers().base().values());
-        let secrets = self.0.former_values().check_secrets(wanted, &given.document, [&upper, &unsaved], &stored);
+        let (changes, stored) = (difference(&given.document, wanted), self.0.layers().base().values());
+        let secrets = self.0.former_values().check_secrets(settings, &changes, &upper, &stored);
+        for Change { path, .. } in changes.iter().filter(|it| it.value.is_none() && find(&upper, &it.path).is_some()) {
+            tracing::warn!(
+                name = settings.name,
+                path = path.join("."),
+                "a removed value stays: a higher layer sets it"
+            );
+        }
         let mut whole = own(wanted, &given.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
-            SavedDefaults::Only(_) => whole = without(&whole, &unsaved),
+            SavedDefaults::Only(_) => whole = without(&whole, &settings.unsaved_defaults()),
             SavedDefaults::None | SavedDefaults::NoneOf(_) => whole = without(&whole, settings.defaults.nested()),
         }
         let known = given.base.as_ref().map(|base| Arc::new(base.values()));

@@ -9,6 +9,7 @@ use crate::config::document::Document;
 use crate::config::edit::without;
 use crate::config::file::FileSource;
 use crate::config::flatten::check;
+use crate::config::letter_case::fold;
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
 use crate::config::written::{Variant, Written, WrittenMap};
@@ -37,6 +38,8 @@ pub struct Setup {
     pub saved_defaults: SavedDefaults,
     /// The paths of the values that have no default. Environment variables and flags can set them too.
     pub required: Vec<Vec<String>>,
+    /// The keys of the fields whose type is a secret, such as pydantic's `SecretStr`.
+    pub secret_keys: Vec<String>,
     /// The maps of the defaults that are variants of a union, with their paths.
     pub variants: Vec<(Vec<String>, Variant)>,
     /// The paths of the maps of the defaults that are variants of a union, but have no tag field.
@@ -74,6 +77,8 @@ pub(super) struct Settings {
     /// The defaults, and null for each required value: what environment variables and flags can set.
     pub(super) fields: Map,
     pub(super) saved_defaults: SavedDefaults,
+    /// Normalized.
+    pub(super) secret_keys: Vec<String>,
     /// The base, followed by the overlays.
     pub(super) sources: Vec<Arc<dyn Source>>,
     /// Whether the base is the file. Unlike a document in etcd, it is not deleted before it is saved.
@@ -118,6 +123,7 @@ impl Settings {
             required: setup.required,
             fields: fields.values(),
             saved_defaults: setup.saved_defaults,
+            secret_keys: setup.secret_keys.iter().map(|key| fold(key)).collect(),
             sources: sources.map(|source| source.managed().unwrap_or(source)).collect(),
             is_file,
             overrides: setup.overrides,

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::flags::is_secret_name;
-use super::shared_state::WRITE;
-use crate::config::change::{Change, difference, set};
-use crate::config::edit::find;
+use super::setup::Settings;
+use crate::config::change::{Change, set};
+use crate::config::edit::{OP as WRITE, find};
+use crate::config::json;
 use crate::config::letter_case::fold;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
@@ -14,7 +14,26 @@ use crate::error::{Error, ErrorKind, Result};
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;
 
-/// The strings and lists that the program had from an overlay before the overlay changed. A configuration that the
+/// A key that ends with one of these, or with its plural, has a secret. The rule for help texts is broader, because a
+/// wrong guess costs nothing there.
+const SECRET_ENDINGS: [&str; 14] = [
+    "password",
+    "passwd",
+    "passphrase",
+    "pwd",
+    "pw",
+    "secret",
+    "token",
+    "credential",
+    "apikey",
+    "accesskey",
+    "secretkey",
+    "privatekey",
+    "signingkey",
+    "encryptionkey",
+];
+
+/// The values that the program had from an overlay before the overlay changed. A configuration that the
 /// program got earlier still contains them.
 #[derive(Default)]
 pub(super) struct FormerValues(VecDeque<FormerValue>);
@@ -30,8 +49,7 @@ impl FormerValues {
     /// Records that the configuration `new` replaces `old`, which had the values `foreign` from other layers.
     pub(super) fn record(&mut self, foreign: &Map, old: &Map, new: &Map) {
         for (path, value) in leaves(old) {
-            let has_strings = !strings(&path, value).is_empty();
-            if has_strings && find(foreign, &path).is_some() && find(new, &path).map(|(_, now)| now) != Some(value) {
+            if find(foreign, &path).is_some() && find(new, &path).map(|(_, now)| now) != Some(value) {
                 self.0.retain(|other| other.path != path || other.value != *value);
                 self.0.push_back(FormerValue { path, value: value.clone(), is_reported: false });
             }
@@ -57,29 +75,31 @@ impl FormerValues {
             }
         }
         let Some(path) = conflict else { return Ok(replaced) };
-        let why = format!("{path:?} has the value that an overlay no longer sets: get the configuration again");
+        let why = format!("{path:?} has a former value of an overlay or the environment: get the configuration again");
         Err(Error::new(ErrorKind::Conflict, WRITE).with_detail(why))
     }
 
     /// Refuses a write that stores a secret under its own key, as a copy of its section does. The secrets are those among
-    /// the former values and in `foreign`, except those that the base has `stored` already.
-    pub(super) fn check_secrets(&self, wanted: &Map, current: &Map, foreign: [&Map; 2], stored: &Map) -> Result<()> {
-        let [upper, _unsaved_defaults] = foreign;
-        // The program may have converted a number to a string.
-        let converted = leaves(current).into_iter().filter(|(path, _)| find(upper, path).is_some());
-        let former = self.0.iter().map(|former| (former.path.clone(), &former.value));
-        let values = foreign.into_iter().flat_map(leaves).chain(converted).chain(former);
-        let mut secrets: Vec<_> =
-            values.flat_map(|(path, value)| strings(&path, value)).filter(KeyedString::is_secret).collect();
+    /// the former values, in `upper` and in the unsaved defaults, except those that the base has `stored` already.
+    pub(super) fn check_secrets(
+        &self,
+        settings: &Settings,
+        changes: &[Change],
+        upper: &Map,
+        stored: &Map,
+    ) -> Result<()> {
+        let former = self.0.iter().flat_map(|former| scalars(&former.path, &former.value));
+        let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
+        secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
+        secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&fold(&scalar.key)));
         if secrets.is_empty() {
             return Ok(());
         }
-        let stored: BTreeSet<_> = all_strings(&[], stored).into_iter().map(|stored| stored.string).collect();
-        secrets.retain(|secret| !stored.contains(secret.string));
-        for Change { path, value } in difference(current, wanted) {
-            let written = value.as_ref().map(|value| strings(&path, value)).unwrap_or_default();
-            if let Some(KeyedString { key, .. }) =
-                written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
+        let stored: BTreeSet<_> = all_scalars(&[], stored).into_iter().map(|stored| stored.text).collect();
+        secrets.retain(|secret| !stored.contains(&secret.text));
+        for Change { path, value } in changes {
+            let written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
+            if let Some(Scalar { key, .. }) = written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
             {
                 let why = format!(
                     "{:?} would store the {key} from an override, a flag, the environment, an overlay or a secret \
@@ -93,26 +113,29 @@ impl FormerValues {
     }
 }
 
-/// A string that is not empty, with its normalized key and that of its map.
-struct KeyedString<'a> {
+/// A number or a string that is not empty, with its key and that of its map.
+struct Scalar {
     parent: String,
     key: String,
-    string: &'a str,
+    text: String,
+    is_number: bool,
 }
 
-impl KeyedString<'_> {
+impl Scalar {
     fn is_secret(&self) -> bool {
-        // `secrets` and `api_keys` contain only secrets, but `auth` also has a host or a method.
-        let is_among_secrets = is_secret_name(&self.parent) && self.parent.ends_with('s');
-        let has_user = self.string.split_once('@').is_some_and(|(user, _)| user.contains(':'));
-        let has_password = ["password=", "pwd="].iter().any(|name| self.string.to_ascii_lowercase().contains(name));
-        is_secret_name(&self.key) || is_among_secrets || has_user || has_password
+        let is_singular = |key: &str| SECRET_ENDINGS.iter().any(|end| key.ends_with(end)) || key == "pass";
+        let is_plural = |key: &str| fold(key).strip_suffix('s').is_some_and(is_singular);
+        // `max_tokens` is a number.
+        let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
+        let has_user = self.text.split_once('@').is_some_and(|(user, _)| user.contains(':'));
+        let has_password = ["password=", "pwd="].iter().any(|name| self.text.to_ascii_lowercase().contains(name));
+        is_singular(&fold(&self.key)) || is_among_secrets || has_user || has_password
     }
 
     /// Whether this is the secret under the same key, or a URL that starts with it.
     fn repeats(&self, secret: &Self) -> bool {
-        let rest = self.string.strip_prefix(secret.string).filter(|_| self.key == secret.key);
-        rest.is_some_and(|rest| rest.is_empty() || secret.string.contains("://"))
+        let rest = self.text.strip_prefix(&secret.text).filter(|_| fold(&self.key) == fold(&secret.key));
+        rest.is_some_and(|rest| rest.is_empty() || secret.text.contains("://"))
     }
 }
 
@@ -125,17 +148,19 @@ fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
     found
 }
 
-fn all_strings<'a>(path: &[String], map: &'a Map) -> Vec<KeyedString<'a>> {
-    leaves(map).into_iter().flat_map(|(below, value)| strings(&[path, &below].concat(), value)).collect()
+fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {
+    leaves(map).into_iter().flat_map(|(below, value)| scalars(&[path, &below].concat(), value)).collect()
 }
 
-/// The strings at any depth of the value at `path`.
-fn strings<'a>(path: &[String], value: &'a Value) -> Vec<KeyedString<'a>> {
-    let key = |up: usize| path.iter().nth_back(up).map(|key| fold(key)).unwrap_or_default();
+/// The numbers and strings at any depth of the value at `path`.
+fn scalars(path: &[String], value: &Value) -> Vec<Scalar> {
+    let key = |up: usize| path.iter().nth_back(up).cloned().unwrap_or_default();
+    let scalar = |text, is_number| vec![Scalar { parent: key(1), key: key(0), text, is_number }];
     match value {
-        Value::Map(map) => all_strings(path, map),
-        Value::List(items) => items.iter().flat_map(|item| strings(path, item)).collect(),
-        Value::Text(string) if !string.is_empty() => vec![KeyedString { parent: key(1), key: key(0), string }],
+        Value::Map(map) => all_scalars(path, map),
+        Value::List(items) => items.iter().flat_map(|item| scalars(path, item)).collect(),
+        Value::Text(string) if !string.is_empty() => scalar(string.clone(), false),
+        _ if value.as_f64().is_some() => scalar(json::write_value(value), true),
         _ => Vec::new(),
     }
 }

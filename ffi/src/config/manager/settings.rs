@@ -50,6 +50,7 @@ pub(super) fn read(
             _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
         },
         required: Vec::new(),
+        secret_keys: Vec::new(),
         variants: Vec::new(),
         untagged: Vec::new(),
     };

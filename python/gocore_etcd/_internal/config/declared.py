@@ -53,6 +53,20 @@ def all_fields(settings: object, above: str = "") -> Iterator[tuple[str, Field]]
         yield from all_fields(getattr(settings, field.name), f"{above}{field.key}.")
 
 
+def secret_keys(kind: Any, seen: set[type]) -> set[str]:
+    """Return the keys of the fields of a type such as ``SecretStr``, in a type and in the types that it contains."""
+    keys = {key for argument in typing.get_args(kind) for key in secret_keys(argument, seen)}
+    if has_fields(kind) and kind not in seen:
+        seen.add(kind)
+        # pydantic can resolve annotations of a dataclass that `typing` cannot.
+        with suppress(NameError):
+            for field in fields(kind):
+                kinds = (field.kind, *typing.get_args(field.kind))
+                keys |= secret_keys(field.kind, seen)
+                keys |= {field.key for each in kinds if hasattr(each, "get_secret_value")}
+    return keys
+
+
 def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
     """Return an instance with the defaults of a class, and the paths of its required values, which are None in it."""
     required = [field for field in fields(kind) if field.is_required]

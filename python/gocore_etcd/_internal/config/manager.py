@@ -12,6 +12,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.config.change_handler import call_reporting
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
+from gocore_etcd._internal.config.declared import secret_keys
 from gocore_etcd._internal.config.settings import Form
 from gocore_etcd._internal.config.steps import InForce, ManagerSteps, Steps
 from gocore_etcd._internal.config.variants import Variant, variants
@@ -61,6 +62,7 @@ class _Setup:
     """The defaults without secrets and without the values from this process's environment."""
     save_defaults: bool
     required: list[list[str]]
+    secret_keys: list[str]
     variants: list[Variant]
 
 
@@ -117,6 +119,7 @@ class ManagerBase(ManagerSteps[T]):
             public_defaults=self._form.public_defaults(),
             save_defaults=save_defaults,
             required=self._form.required,
+            secret_keys=sorted(secret_keys(type(self._form.initial), set())),
             variants=variants(self._form.initial),
         )
         is_complete = not self._form.required

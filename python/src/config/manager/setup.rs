@@ -27,6 +27,7 @@ pub(crate) struct SetupArgument<'py> {
     public_defaults: Bound<'py, Document>,
     save_defaults: bool,
     required: Vec<Vec<String>>,
+    secret_keys: Vec<String>,
     variants: Vec<(Vec<String>, String, Vec<String>)>,
 }
 
@@ -52,6 +53,7 @@ impl SetupArgument<'_> {
             },
             variants: self.variants.into_iter().map(|(path, key, values)| (path, Variant::new(key, values))).collect(),
             required: self.required,
+            secret_keys: self.secret_keys,
             untagged: Vec::new(),
         })
     }
