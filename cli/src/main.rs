@@ -184,7 +184,10 @@ fn guarded(
     forked: guardian::Forked,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> Outcome<ExitCode>,
 ) -> Outcome<ExitCode> {
+    // The thread inherits the mask, so signal handlers keep running on this one.
+    let mask = signals::block_all();
     let _stderr = stderr::Background::start();
+    signals::set_mask(libc::SIG_SETMASK, &mask);
     settings.log();
     let outcome = block_on(async {
         let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;

@@ -7,8 +7,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use crate::signals::{block_all, set_mask};
-
 /// How many messages wait while standard error is blocked. Later ones are dropped.
 const MAX_QUEUED: usize = 1000;
 /// How long the exit waits for the queued messages.
@@ -50,13 +48,10 @@ impl Background {
     pub(crate) fn start() -> Self {
         let (sender, messages) = mpsc::sync_channel::<Vec<u8>>(MAX_QUEUED);
         let (done, written) = mpsc::channel();
-        // The thread inherits the mask, so signal handlers keep running on the main thread.
-        let mask = block_all();
         let started = thread::Builder::new().spawn(move || {
             messages.iter().for_each(|message| drop(io::stderr().write_all(&message)));
             drop(done);
         });
-        set_mask(libc::SIG_SETMASK, &mask);
         *queue() = started.is_ok().then_some(sender);
         Self { written }
     }
