@@ -48,6 +48,8 @@ pub(super) struct Buffer {
 struct Queue {
     changes: VecDeque<Change>,
     bytes: usize,
+    /// While there are changes: when the oldest one may have happened.
+    oldest_at: Option<BootTime>,
     /// The changes up to this revision are coalesced.
     coalesced_until: i64,
     /// Whether the consumer has been too slow and has not caught up since.
@@ -72,7 +74,10 @@ impl Buffer {
     /// caught up.
     pub(super) fn push(&self, changes: Vec<Change>) -> bool {
         self.target.metrics.received(changes.len());
-        self.change(|queue| queue.push(changes, MAX_CHANGES, MAX_BYTES))
+        self.change(|queue| {
+            queue.oldest_at.get_or_insert_with(|| self.target.staleness.earliest_change());
+            queue.push(changes, MAX_CHANGES, MAX_BYTES)
+        })
     }
 
     pub(super) fn gap(&self) {
@@ -109,7 +114,10 @@ impl Buffer {
         let (before, was_overtaken) = (queue.changes.len(), queue.invalidated.is_some());
         let changed = change(&mut queue);
         if queue.invalidated.is_some() && !was_overtaken {
-            self.target.staleness.snapshot_needed();
+            match queue.oldest_at.take() {
+                Some(since) => self.target.staleness.changes_discarded(since),
+                None => self.target.staleness.snapshot_needed(),
+            }
         }
         self.target.metrics.waiting(before, queue.changes.len());
         let consumer = queue.consumer.take();
@@ -212,6 +220,7 @@ impl Queue {
         };
         self.bytes = self.bytes.saturating_sub(changes.iter().map(Change::weight).sum());
         self.is_behind &= !self.changes.is_empty();
+        self.oldest_at = self.oldest_at.filter(|_| !self.changes.is_empty());
         // The last change is always kept.
         let settled = revision >= self.coalesced_until;
         Some(Taken::Events { revision, changes, coalesced, settled })

@@ -63,6 +63,18 @@ impl Staleness {
         state.snapshot = SnapshotState::Needed;
     }
 
+    /// The earliest time at which a change that arrives now may have happened.
+    pub(super) fn earliest_change(&self) -> BootTime {
+        locked(&self.0).earliest_change(BootTime::now())
+    }
+
+    /// As [`Staleness::snapshot_needed`], because changes since this time were discarded before the consumer took them.
+    pub(super) fn changes_discarded(&self, since: BootTime) {
+        self.snapshot_needed();
+        let mut state = locked(&self.0);
+        state.since = state.since.min(since);
+    }
+
     pub(super) fn connected(&self) {
         locked(&self.0).connected(BootTime::now);
     }
@@ -108,10 +120,13 @@ impl State {
         if self.is_current() { Duration::ZERO } else { now.until(self.since).saturating_add(self.initial_age) }
     }
 
+    fn earliest_change(&self, now: BootTime) -> BootTime {
+        let has_caught_up = self.is_current() && self.connected_at.is_some_and(|at| now > at.plus(CATCH_UP_TIME));
+        if has_caught_up { now } else { self.since }
+    }
+
     fn mark_stale(&mut self, since: BootTime) {
-        if self.is_current() && self.connected_at.is_some_and(|at| since > at.plus(CATCH_UP_TIME)) {
-            self.since = since;
-        }
+        self.since = self.earliest_change(since);
     }
 
     fn connected(&mut self, now: impl FnOnce() -> BootTime) {
