@@ -17,6 +17,8 @@ pub(super) struct Requests {
     pub(super) cancellations: VecDeque<i64>,
     /// The creations without a response, in the order of their timeouts, which all have the same length.
     pub(super) unanswered: VecDeque<(Deadline, i64)>,
+    /// No creation is overdue before this time. While etcd answers earlier ones, the others only wait for their turn.
+    pub(super) not_before: Option<Deadline>,
 }
 
 impl Requests {
@@ -33,8 +35,10 @@ impl Requests {
     /// When the next creation is overdue.
     pub(super) fn overdue(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
         while let Some((limit, id)) = self.unanswered.front() {
-            if watches.get(id).is_some_and(|watch| !watch.is_answered()) {
-                return *limit;
+            match watches.get(id).map(Subscription::is_answered) {
+                Some(false) => return self.not_before.filter(|at| (*at).min(*limit) == *limit).unwrap_or(*limit),
+                Some(true) => self.not_before = Some(Deadline::after(OPEN_TIMEOUT)),
+                None => {}
             }
             self.unanswered.pop_front();
         }
