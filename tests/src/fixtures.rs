@@ -59,7 +59,13 @@ pub fn as_user(endpoints: impl IntoIterator<Item = impl Into<String>>, auth: &Au
 /// If they cannot be read.
 pub async fn keys(etcd: &etcd_client::Client, prefix: &str) -> Vec<String> {
     let options = GetOptions::new().with_prefix().with_keys_only();
-    let found = etcd.kv_client().get(prefix, Some(options)).await.expect("a read on the healthy path");
+    let found = loop {
+        match etcd.kv_client().get(prefix, Some(options.clone())).await {
+            // On a busy machine, a cluster may elect another leader at any time.
+            Err(error) if error.to_string().contains("leader changed") => {}
+            found => break found.expect("a read on the healthy path"),
+        }
+    };
     let mut kvs: Vec<_> = found.kvs().iter().map(|kv| (kv.create_revision(), kv.key().escape_ascii())).collect();
     kvs.sort_by_key(|(created, _)| *created);
     kvs.into_iter().map(|(_, key)| key.to_string()).collect()

@@ -51,7 +51,9 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     let reported = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
     timeout(3 * SOON, reported).await.expect("reported, although the member is still alone");
-    assert!(!cluster.server(alone).metrics().await.has_leader(), "it is still alone");
+    // The client may have left the member before the member has noticed that.
+    let is_alone = async || (!cluster.server(alone).metrics().await.has_leader()).then_some(());
+    eventually(SOON, "it is still alone", is_alone).await;
     // A fixed sleep, because nothing may happen. Without renewals, the lock and the leadership would expire in this
     // time.
     tokio::time::sleep(TTL + TTL / 4).await;
