@@ -55,7 +55,10 @@ static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
                 usleep(10000);
             done.add();
         });
-    client.kv().get("/burst");
+    // Its response comes after all the others.
+    etcd::GetOptions last;
+    last.timeout = std::chrono::seconds(60);
+    client.kv().get("/burst", last);
     lose(client, lock);
     CHECK(done_before.nth(0) < 1500);
     done.until(2000);
