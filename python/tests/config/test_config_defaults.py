@@ -311,3 +311,16 @@ def test_a_copy_of_an_overridden_section_is_refused_only_for_its_secret(manager,
         settings.update(lambda newest: newest.tenants.update(b=newest.tenants["a"]))
     settings.update(lambda newest: newest.tenants.update(b=Tenant(sort_key="name")))
     assert FileSource(place.path, "app").load()["tenants.b.sort_key"] == "name"
+
+
+class Links(pydantic.BaseModel):
+    links: dict[str, dict[str, pydantic.AnyUrl]] = {}
+
+
+def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(manager, place, caplog, until):
+    place.write("links: {}")
+    settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@HOST:443/"}}})
+    with pytest.raises(InvalidArgumentError, match="would store the url"):
+        settings.update(lambda newest: newest.links.update(b=newest.links["a"]))
+    settings.update(lambda newest: newest.links.clear())
+    until(lambda: "a removed value stays" in caplog.text)

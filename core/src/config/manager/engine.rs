@@ -217,8 +217,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             }
         }
         let (changes, stored) = (difference(&given.document, wanted), self.0.layers().base().values());
-        let secrets = self.0.former_values().check_secrets(settings, &changes, &upper, &stored);
-        for Change { path, .. } in changes.iter().filter(|it| it.value.is_none() && find(&upper, &it.path).is_some()) {
+        let secrets = self.0.former_values().check_secrets(settings, &given.document, &changes, &upper, &stored);
+        let removes =
+            |change: &Change| change.value.as_ref().is_none_or(|it| it.as_map().is_some_and(|map| map.is_empty()));
+        for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
             tracing::warn!(
                 name = settings.name,
                 path = path.join("."),

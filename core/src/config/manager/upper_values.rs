@@ -84,6 +84,7 @@ impl FormerValues {
     pub(super) fn check_secrets(
         &self,
         settings: &Settings,
+        current: &Map,
         changes: &[Change],
         upper: &Map,
         stored: &Map,
@@ -91,6 +92,9 @@ impl FormerValues {
         let former = self.0.iter().flat_map(|former| scalars(&former.path, &former.value));
         let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
+        // The program's type may have rewritten them, as one for URLs does.
+        let converted = leaves(current).into_iter().filter(|(path, _)| find(upper, path).is_some());
+        secrets.extend(converted.flat_map(|(path, value)| scalars(&path, value)));
         secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&fold(&scalar.key)));
         if secrets.is_empty() {
             return Ok(());
