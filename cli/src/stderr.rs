@@ -44,7 +44,7 @@ pub(crate) struct Background {
 }
 
 impl Background {
-    /// Starts the thread, so no fork may follow. If the system provides no thread, writes block as before.
+    /// Starts the thread, so no fork may follow. If the system provides no thread, writes may block.
     pub(crate) fn start() -> Self {
         let (sender, messages) = mpsc::sync_channel::<Vec<u8>>(MAX_QUEUED);
         let (done, written) = mpsc::channel();
