@@ -5435,8 +5435,9 @@ gocore_etcd_status gocore_etcd_config_manager_read(gocore_etcd_config_manager *m
  *
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
  * if it differs, for the configuration that results from all sources. Errors: CONFLICT if another client has changed
- * the same value, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator refuses the
- * configuration, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
+ * the same value, or once if `json` has a value that an overlay no longer sets, see gocore_etcd_config_manager_update;
+ * INVALID_ARGUMENT, also if the validator refuses the configuration, if it would store a secret or a list of another
+ * layer, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
  * RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached:
  * gocore_etcd_error_maybe_applied says whether it may be stored nevertheless; PERMISSION_DENIED; CLOSED. After an
  * error the active configuration stays. Since 0.2.

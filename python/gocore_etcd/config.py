@@ -127,10 +127,11 @@ class Manager(ManagerBase[T]):
                 requests apply.
 
         Raises:
-            ConflictError: another client has changed the same value since it was read. Nothing has changed; see
-                :meth:`update`.
+            ConflictError: another client has changed the same value since it was read, or, once, the settings have a
+                value that an overlay no longer sets. Nothing has changed; see :meth:`update`.
             InvalidArgumentError: the settings were refused, or a dict omits an entry that has a default, which would
-                apply again. Nothing has changed.
+                apply again. Also if they would store a secret or a list of another layer, or lose parts of a stored
+                list that the program has not read. Nothing has changed.
             ReadOnlyError: and other errors of the base. The settings in force stay, and ``maybe_applied`` says whether
                 the new ones may be stored.
 

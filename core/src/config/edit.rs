@@ -241,7 +241,7 @@ fn list_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a [Value]> {
     find(map, path)?.1.as_list()
 }
 
-fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
+pub(super) fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
     let (key, rest) = path.split_first()?;
     let value = map.get(key)?;
     if rest.is_empty() { Some(value) } else { value_at(value.as_map()?, rest) }

@@ -250,11 +250,11 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// field are kept.
     ///
     /// # Errors
-    /// - Conflict when somebody else has changed the same value since it was read. Nothing was written; see
-    ///   [`update`](Self::update).
+    /// - Conflict when somebody else has changed the same value since it was read, or once when `value` has a value that
+    ///   an overlay no longer sets. Nothing was written; see [`update`](Self::update).
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
-    ///   default would apply again. Also when a changed list would store values of another layer, or lose stored items or
-    ///   fields that `T` has not read.
+    ///   default would apply again. Also when it would store a secret of another layer, or when a changed list would
+    ///   store values of another layer, or lose stored items or fields that `T` has not read.
     /// - The errors of the base.
     ///
     /// The configuration in force stays; [`Error::maybe_applied`] says whether the new one may be stored.

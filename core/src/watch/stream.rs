@@ -161,7 +161,7 @@ impl Task {
         let limit = Deadline::after(OPEN_TIMEOUT);
         let creations: VecDeque<i64> = self.watches.keys().copied().collect();
         let unanswered = creations.iter().map(|id| (limit, *id)).collect();
-        let mut requests = Requests { creations, cancellations: VecDeque::new(), unanswered, not_before: None };
+        let mut requests = Requests { creations, unanswered, ..Requests::default() };
         self.watches.values_mut().for_each(Subscription::begin_again);
         let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
         let mut ids = WatchIds::default();

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::setup::Settings;
 use crate::config::change::{Change, set};
-use crate::config::edit::{OP as WRITE, find};
+use crate::config::edit::{OP as WRITE, find, value_at};
 use crate::config::json;
 use crate::config::letter_case::fold;
 use crate::config::value::{Map, Value};
@@ -48,13 +48,13 @@ struct FormerValue {
 impl FormerValues {
     /// Records that the configuration `new` replaces `old`, which had the values `foreign` from other layers.
     pub(super) fn record(&mut self, foreign: &Map, old: &Map, new: &Map) {
-        for (path, value) in leaves(old) {
-            if find(foreign, &path).is_some() && find(new, &path).map(|(_, now)| now) != Some(value) {
+        for (path, value) in leaves_also_in(old, foreign) {
+            if value_at(new, &path) != Some(value) {
                 self.0.retain(|other| other.path != path || other.value != *value);
                 self.0.push_back(FormerValue { path, value: value.clone(), is_reported: false });
+                self.0.drain(..self.0.len().saturating_sub(MAX_FORMER_VALUES));
             }
         }
-        self.0.drain(..self.0.len().saturating_sub(MAX_FORMER_VALUES));
     }
 
     /// Replaces the former values in `wanted` by the current ones, so that they are not stored. Returns their paths.
@@ -93,8 +93,7 @@ impl FormerValues {
         let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
         // The program's type may have rewritten them, as one for URLs does.
-        let converted = leaves(current).into_iter().filter(|(path, _)| find(upper, path).is_some());
-        secrets.extend(converted.flat_map(|(path, value)| scalars(&path, value)));
+        secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
         secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&fold(&scalar.key)));
         if secrets.is_empty() {
             return Ok(());
@@ -150,6 +149,12 @@ fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
         found.extend(below.into_iter().map(|(path, value)| ([vec![key.clone()], path].concat(), value)));
     }
     found
+}
+
+/// The leaves of `map` whose path `other` has too, in any spelling. [`find`] would search all of `other` for each.
+fn leaves_also_in<'a>(map: &'a Map, other: &Map) -> Vec<(Vec<String>, &'a Value)> {
+    let paths: BTreeSet<_> = leaves(other).into_iter().map(|(path, _)| fold(&path.join("."))).collect();
+    leaves(map).into_iter().filter(|(path, _)| paths.contains(&fold(&path.join(".")))).collect()
 }
 
 fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {

@@ -12,6 +12,7 @@ pub(super) enum Request {
 }
 
 /// The requests of one stream that were not sent yet.
+#[derive(Default)]
 pub(super) struct Requests {
     pub(super) creations: VecDeque<i64>,
     pub(super) cancellations: VecDeque<i64>,
@@ -45,3 +46,6 @@ impl Requests {
         Deadline::NEVER
     }
 }
+
+#[cfg(test)]
+mod tests;
