@@ -2895,7 +2895,7 @@ typedef struct gocore_etcd_lock_options {
 
 /* Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
  *
- * `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
+ * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
  * request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
  *
@@ -4250,7 +4250,7 @@ typedef void (*gocore_etcd_service_callback)(void *user_data, const gocore_etcd_
 /* Returns the current instances of the service `name`. `*instances` is the listing. It is empty if the service has no
  * instances, which is GOCORE_ETCD_STATUS_OK too.
  *
- * `name` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
+ * `name` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
  * has died is listed until its TTL is over. An entry that cannot be read does not hide the others; the listing reports
  * it.
  *
@@ -5925,7 +5925,7 @@ typedef struct gocore_etcd_election_options {
 /* Campaigns for the leadership of `key` and waits until it leads, in order of arrival. `*leadership` is the
  * leadership, or NULL on failure.
  *
- * `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
+ * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
  * elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
  * MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
  * request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call

@@ -19,8 +19,8 @@ mod http;
 mod init;
 mod jobs;
 mod leader;
+mod list_locks;
 mod lock_and_lead;
-mod locks;
 mod output;
 mod register;
 mod settings;
@@ -153,7 +153,7 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
             reading(&settings, async |client| discover::run(client, arguments, output).await.map(done))
         }
         Command::Jobs(arguments) => reading(&settings, async |client| arguments.run(client, output).await.map(done)),
-        Command::Locks => reading(&settings, async |client| locks::run(client, output).await.map(done)),
+        Command::Locks => reading(&settings, async |client| list_locks::run(client, output).await.map(done)),
         Command::Leader(arguments) => {
             reading(&settings, async |client| leader::run(client, arguments, output).await.map(done))
         }

@@ -30,7 +30,7 @@ async fn main() -> Result<()> {
                 eprintln!("{error}"); // the watch continues
                 continue;
             }
-            told => told?,
+            received => received?,
         };
         match event.kind {
             ServiceEventKind::Added => instances += 1,

@@ -28,14 +28,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?.to_string();
     let was_called = Arc::new(AtomicBool::new(false));
-    let told = move |request: Request<()>| {
+    let interceptor = move |request: Request<()>| {
         if !was_called.swap(true, Ordering::Relaxed) {
             println!("called");
         }
         Ok(request)
     };
     let (_reporter, health) = tonic_health::server::health_reporter();
-    let server = Server::builder().layer(InterceptorLayer::new(told)).add_service(health);
+    let server = Server::builder().layer(InterceptorLayer::new(interceptor)).add_service(health);
 
     // The port is open, so the instance can be registered.
     let instance = Descriptor::new("greeter", &address, &address);

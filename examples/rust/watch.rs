@@ -25,7 +25,7 @@ async fn main() -> Result<()> {
                 eprintln!("{error}"); // the watch continues
                 continue;
             }
-            told => told?,
+            received => received?,
         };
         match update {
             // All current flags: at the start, and again if changes may have been missed. They replace the old

@@ -33,7 +33,7 @@ use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_servic
 /// Returns the current instances of the service `name`. `*instances` is the listing. It is empty if the service has no
 /// instances, which is GOCORE_ETCD_STATUS_OK too.
 ///
-/// `name` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
+/// `name` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
 /// has died is listed until its TTL is over. An entry that cannot be read does not hide the others; the listing reports
 /// it.
 ///

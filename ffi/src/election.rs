@@ -103,7 +103,7 @@ impl Candidate {
 /// Campaigns for the leadership of `key` and waits until it leads, in order of arrival. `*leadership` is the
 /// leadership, or NULL on failure.
 ///
-/// `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
+/// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
 /// elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
 /// MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
 /// request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call

@@ -106,7 +106,7 @@ impl LockRequest {
 
 /// Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
 ///
-/// `key` lies below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
+/// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
 /// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
 /// request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
 ///

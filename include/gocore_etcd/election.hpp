@@ -77,7 +77,7 @@ template <typename Start, typename Stop> struct Work {
 
 } // namespace detail
 
-/// The functions of Client for elections. Keys lie below the client's prefix. An identity is any string that is not
+/// The functions of Client for elections. Keys are below the client's prefix. An identity is any string that is not
 /// blank.
 template <typename Client> class WithElections {
 public:
@@ -174,13 +174,13 @@ public:
                 detail::run_handler([&] { run = Data::of(data).start(leadership.get()); });
                 return static_cast<int32_t>(run);
             };
-            const gocore_etcd_run_stop_callback cease = [](void *data, int64_t token) {
+            const gocore_etcd_run_stop_callback on_stop = [](void *data, int64_t token) {
                 detail::run_handler([&] { Data::of(data).stop(token); });
             };
             void *data = Data::make(Work{std::forward<Start>(start), std::forward<Stop>(stop)});
             gocore_etcd_subscription *run = nullptr;
-            gocore_etcd_election_run(client(), candidate.key, candidate.identity, &given, work, cease, data, Data::free,
-                                     &run, detail::Slot(error));
+            gocore_etcd_election_run(client(), candidate.key, candidate.identity, &given, work, on_stop, data,
+                                     Data::free, &run, detail::Slot(error));
             return Subscription(run);
         });
     }

@@ -29,11 +29,11 @@ template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &
 {
     using Data = detail::UserData<Handler>;
     const gocore_etcd_log_callback callback = [](void *data, const gocore_etcd_log_record *record) {
-        const LogRecord said{static_cast<LogLevel>(gocore_etcd_log_record_level(record)),
+        const LogRecord converted{static_cast<LogLevel>(gocore_etcd_log_record_level(record)),
                              detail::view(gocore_etcd_log_record_target(record)),
                              detail::view(gocore_etcd_log_record_message(record)),
                              gocore_etcd_log_record_dropped(record)};
-        detail::run_handler([&] { Data::of(data)(said); }, detail::ErrorSink::standard_error);
+        detail::run_handler([&] { Data::of(data)(converted); }, detail::ErrorSink::standard_error);
     };
     return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
         gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, given..., detail::Slot(error));

@@ -258,7 +258,7 @@ private:
     }
     /// An instance whose name, id or address contains NUL, or for which there is no memory, is not reported.
     void report(const Descriptor &instance,
-                void (*tell)(const gocore_etcd_service_view *, const gocore_etcd_instance *)) const noexcept
+                void (*report_to_view)(const gocore_etcd_service_view *, const gocore_etcd_instance *)) const noexcept
     {
         Error error;
         detail::catch_oom(error, [&] {
@@ -268,7 +268,7 @@ private:
             if (!error)
                 gocore_etcd_instance_new(plain.get(), &made, nullptr);
             const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(made);
-            tell(handle_.get(), made);
+            report_to_view(handle_.get(), made);
             return !error;
         });
     }

@@ -52,7 +52,7 @@ enum class ErrorSink { log, standard_error };
 
 /// Reports an exception of a handler. If the log has no subscriber, it goes to stderr. The buffer is fixed, because
 /// there may be no memory, so a long string is cut.
-inline void tell_thrown(const char *what, ErrorSink sink) noexcept
+inline void report_exception(const char *what, ErrorSink sink) noexcept
 {
     char text[1024];
     std::snprintf(text, sizeof text, "a handler threw: %s", what);
@@ -67,9 +67,9 @@ template <typename Call> void run_handler(Call &&call, [[maybe_unused]] ErrorSin
     try {
         call();
     } catch (const std::exception &error) {
-        tell_thrown(error.what(), sink);
+        report_exception(error.what(), sink);
     } catch (...) {
-        tell_thrown("something that is not a std::exception", sink);
+        report_exception("something that is not a std::exception", sink);
     }
 #else
     call();

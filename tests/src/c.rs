@@ -54,7 +54,7 @@ pub fn has(program: &str) -> bool {
 /// If it does not exist.
 pub fn built_for_tests(name: &str) -> PathBuf {
     let program = std::env::current_exe().expect("our own path");
-    let path = program.parent().expect("it lies in deps").join(name);
+    let path = program.parent().expect("it is in deps").join(name);
     assert!(path.is_file(), "{}: cargo has not built it", path.display());
     path
 }

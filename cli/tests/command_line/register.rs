@@ -130,8 +130,8 @@ async fn an_https_check_verifies_the_server() {
         let check = ["--check", &url, "--check-cacert", ca.to_str().unwrap(), "--check-timeout", "1m"];
         shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat())
     };
-    let mut distrusting = start(&pki.foreign_ca.cert_file);
-    let message = distrusting.message().await;
+    let mut with_foreign_ca = start(&pki.foreign_ca.cert_file);
+    let message = with_foreign_ca.message().await;
     assert!(message.contains("/version?*** failed: invalid peer certificate"), "{message}");
     let _trusting = start(&pki.ca.cert_file);
     until_registered(&shell, 1).await;

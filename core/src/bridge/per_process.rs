@@ -53,6 +53,6 @@ impl<T: Default + Sync> Default for PerProcess<T> {
 fn of<T>(value: *const (Generation, T), generation: Generation) -> Option<&'static T> {
     // SAFETY: null, or published by `get` and never freed. One value leaks for each fork whose child uses the
     // library.
-    let (born, value) = unsafe { value.as_ref() }?;
-    (*born == generation).then_some(value)
+    let (created_in, value) = unsafe { value.as_ref() }?;
+    (*created_in == generation).then_some(value)
 }

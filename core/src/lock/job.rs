@@ -166,7 +166,7 @@ impl Client {
 async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>> {
     let (client, job) = (store.client.clone(), store.name.as_str());
     let timeout = client.kv_client().request_timeout();
-    let (deadline, patience) = (Deadline::after(timeout), Deadline::after(CLAIM_TIMEOUT.min(timeout / 2)));
+    let (deadline, claim_deadline) = (Deadline::after(timeout), Deadline::after(CLAIM_TIMEOUT.min(timeout / 2)));
     let key = client.keyspace().lock(job);
     let request = AcquireRequest {
         op: OP,
@@ -198,7 +198,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
                 }
                 return Ok(None);
             }
-            if patience.has_passed() {
+            if claim_deadline.has_passed() {
                 tracing::warn!(job, "a job was not started: another client holds its lock");
                 return Ok(None);
             }

@@ -155,11 +155,11 @@ pub(super) fn is_leader_error(text: &str) -> bool {
 
 /// A description of the size limit that the request has exceeded, if it was refused because of its size.
 pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
-    let vote_of = |words| status.message().contains(words);
-    if vote_of(TOO_LARGE_FOR_PROXY) {
+    let mentions = |words| status.message().contains(words);
+    if mentions(TOO_LARGE_FOR_PROXY) {
         Some("nginx takes 1 MiB unless its client_max_body_size says otherwise")
     } else {
-        (vote_of("etcdserver: request is too large") || vote_of("received message larger than max"))
+        (mentions("etcdserver: request is too large") || mentions("received message larger than max"))
             .then_some("etcd takes 1.5 MiB unless its --max-request-bytes says otherwise")
     }
 }

@@ -33,7 +33,7 @@ class Agent(Elections, Services, Configuration):
         self.held = None
         self.closed = False
 
-    def obey(self, line):
+    def execute(self, line):
         command = json.loads(line)
         what = command.pop("do", "")
         try:
@@ -96,21 +96,21 @@ def blocking(steps):
 def follow(candidacy, while_leading):
     """Run ``while_leading`` whenever the candidacy leads, on a thread."""
 
-    def stand():
+    def run_candidate():
         while True:
             try:
                 state = candidacy.next()
             except ClosedError:
                 return
             except EtcdError as error:
-                failed("stand", error)
+                failed("candidacy", error)
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
                 for _ in while_leading(leadership):
                     time.sleep(0.001)
 
-    thread = threading.Thread(target=stand, daemon=True)
+    thread = threading.Thread(target=run_candidate, daemon=True)
     thread.start()
     return thread
 
@@ -133,10 +133,10 @@ def main():
         return
     emit("connected")
     while not agent.closed and (line := sys.stdin.readline()):
-        blocking(agent.obey(line))
+        blocking(agent.execute(line))
     if agent.closed:
         # These threads still report events, and try writes that must fail.
-        for thread in agent.standing:
+        for thread in agent.candidate_runs:
             thread.join()
 
 

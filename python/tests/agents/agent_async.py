@@ -29,21 +29,21 @@ async def awaiting(steps):
 def follow(candidacy, while_leading):
     """Run ``while_leading`` whenever the candidacy leads, in a task."""
 
-    async def stand():
+    async def run_candidate():
         while True:
             try:
                 state = await candidacy.next()
             except ClosedError:
                 return
             except EtcdError as error:
-                failed("stand", error)
+                failed("candidacy", error)
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
                 for _ in while_leading(leadership):
                     await asyncio.sleep(0.001)
 
-    return asyncio.create_task(stand())
+    return asyncio.create_task(run_candidate())
 
 
 def begin(call):
@@ -66,7 +66,7 @@ async def main():
     agent.managers = config
     emit("connected")
     while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
-        await awaiting(agent.obey(line))
+        await awaiting(agent.execute(line))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ class Elections:
         self._follow = follow
         self._begin = begin
         self._leadership = None
-        self.standing = []
+        self.candidate_runs = []
 
     def do_campaign(self, key="", identity="", ttl_ms=0):
         emit("campaigning", key=key)
@@ -46,9 +46,9 @@ class Elections:
     def do_observe(self, key=""):
         self.client.observe(key, _observed)
 
-    def do_stand(self, key="", identity="", ttl_ms=0, journal=""):
+    def do_candidacy(self, key="", identity="", ttl_ms=0, journal=""):
         candidacy = self.client.candidacy(key, identity, ttl_ms / 1000)
-        self.standing.append(self._follow(candidacy, lambda leadership: self._believe(leadership, journal)))
+        self.candidate_runs.append(self._follow(candidacy, lambda leadership: self._believe(leadership, journal)))
 
     def _believe(self, leadership, journal):
         """Report the period in which this candidate believes that it leads. A generator that pauses 1 ms at each step.

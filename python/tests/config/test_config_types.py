@@ -35,11 +35,11 @@ def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, place)
     assert "database.password" in str(caught.value)
     assert "hush" not in "".join(traceback.format_exception(caught.value))
 
-    class Lopsided(pydantic.BaseModel):
+    class Asymmetric(pydantic.BaseModel):
         port: int = pydantic.Field(1, serialization_alias="written")
 
     with pytest.raises(InvalidArgumentError, match="defaults: written"):
-        manager(Lopsided())
+        manager(Asymmetric())
 
 
 @dataclasses.dataclass
@@ -60,7 +60,7 @@ class Everything:
     level: Level = Level.DEBUG
     path: pathlib.Path = pathlib.Path("/srv")
     anything: typing.Any = None
-    careless: str = None
+    mistyped: str = None
     flag: bool = False
     limit: float = math.inf
     computed: list = dataclasses.field(default_factory=list, init=False)
@@ -79,8 +79,8 @@ class Everything:
         ("mode: SAFE", "mode", "safe"),
         ("path: /etc", "path", pathlib.Path("/etc")),
         ("anything: {a: [1, {}]}", "anything", {"a": [1, {}]}),
-        ("careless: 1", "careless", "1"),
-        ("careless: no", "careless", "no"),
+        ("mistyped: 1", "mistyped", "1"),
+        ("mistyped: no", "mistyped", "no"),
         ("some: [1.10, 08, 0x1F, ~x]", "some", {"1.10", "08", "0x1F", "~x"}),
         ("path: 2024.10", "path", pathlib.Path("2024.10")),
         ("flag: 'yes'", "flag", True),
@@ -111,7 +111,7 @@ def test_values_are_converted_to_the_annotated_type(manager, place, text, field,
         ("flag: 2", "flag: expected bool, found int"),
         ("flag:", "flag: expected bool, found null"),
         ("either: []", "either: expected int, found list"),
-        ("careless: {name: hush}", "careless: expected str, found dict"),
+        ("mistyped: {name: hush}", "mistyped: expected str, found dict"),
         ("some: [{a: hush}]", r"some\[0\]: expected str, found dict"),
         ("by_name: {a: {port: {of: 1}}}", r"by_name\.a\.port: expected int, found dict"),
         ("mode: {a: fast}", "mode: expected fast or safe, found dict"),

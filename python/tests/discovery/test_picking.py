@@ -132,8 +132,8 @@ def wrapped(error, cause):
         (ExceptionGroup("tasks", [KeyError()]), False),
         (FileNotFoundError(), False),
         (asyncio.CancelledError(), False),
-        (UnavailableError("etcd is away"), False),
-        (wrapped(RuntimeError("so this fails"), UnavailableError("etcd is away")), False),
+        (UnavailableError("etcd is unavailable"), False),
+        (wrapped(RuntimeError("so this fails"), UnavailableError("etcd is unavailable")), False),
     ],
 )
 def test_connection_errors_and_timeouts_are_failures(error, is_failure):

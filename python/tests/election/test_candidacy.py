@@ -68,14 +68,14 @@ def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, can
 def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
     received, states = queue.SimpleQueue(), []
 
-    def until_heard(state):
+    def until_reported(state):
         while not states or states[-1] != state:
             states.append(received.get(timeout=60))
 
     with client.candidacy("k", "me", ttl=TTL, handler=received.put) as candidacy:
         first = _until_leading(candidacy)
         # A slow consumer may miss earlier states.
-        until_heard(first)
+        until_reported(first)
         leadership = candidacy.leadership
         lost = queue.SimpleQueue()
         leadership.on_lost(lambda: lost.put(leadership.token))
@@ -85,8 +85,8 @@ def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
         assert second.token > first.token
         assert candidacy.leadership.token == second.token
         assert not leadership.is_leader()
-        until_heard(second)
-    until_heard(Resigned())
+        until_reported(second)
+    until_reported(Resigned())
     between = states[states.index(first) : states.index(second)]
     assert between[1] == Lost(), "between two leaderships there is always one without"
     assert states[-2] == second

@@ -35,7 +35,7 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
 def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, candidates, until):
     turns, between = [], []
 
-    def stand():
+    def run_candidate():
         with other.campaign("k", "other", ttl=TTL) as leadership:
             between.append(leadership.token)
 
@@ -43,7 +43,7 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, cand
     def work(leadership):
         turns.append((leadership.token, time.monotonic()))
         if len(turns) == 1:
-            threading.Thread(target=stand).start()
+            threading.Thread(target=run_candidate).start()
             until(lambda: len(candidates("k")) == 2)
         return AGAIN if len(turns) < 4 else None
 

@@ -13,7 +13,7 @@ import threading, time
 client = Client(ENDPOINT, prefix=PREFIX)
 assert client.kv.put("/greenlet", "a") > 0 and client.kv.get("/greenlet").value == b"a"
 
-# Who waits lets the others run: else the one that has the lock could never give it back.
+# A waiting greenlet yields to the others. Otherwise the holder of the lock could never release it.
 lock = client.lock("k", ttl=30)
 order = []
 def wait():

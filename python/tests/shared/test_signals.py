@@ -82,7 +82,7 @@ def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied,
     client.close()
     assert not kept.is_held()
     free = other.try_lock("kept")
-    assert free is not None, "it was given back"
+    assert free is not None, "it was released"
     free.unlock()
 
 

@@ -150,7 +150,7 @@ class LocalCopy:
                     else:
                         del self.keys[change.key]
 
-    def assert_true(self, client, prefix):
+    def assert_matches_etcd(self, client, prefix):
         listing = client.kv.list(gocore_etcd.Range.prefix(prefix))
         assert self.keys == {kv.key: kv.mod_revision for kv in listing.kvs}
 

@@ -84,7 +84,7 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
             pass
         release.set()
         assert caught_up.wait(SOON)
-    local_copy.assert_true(client, client.key("w"))
+    local_copy.assert_matches_etcd(client, client.key("w"))
     assert local_copy.coalesced
 
 

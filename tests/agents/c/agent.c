@@ -108,7 +108,7 @@ static int turn(const char *key, int64_t ttl_ms, const char *counter)
     return err == NULL ? 0 : failed("count", err);
 }
 
-static void obey(const char *what, const char *line)
+static void execute(const char *what, const char *line)
 {
     char key[1024], value[1024];
     long long turns, n;
@@ -161,7 +161,7 @@ int main(int argc, char **argv)
     EMIT("{\"event\":\"connected\"}");
     while (strcmp(what, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
         text_of(line, "do", what, sizeof what);
-        obey(what, line);
+        execute(what, line);
     }
     gocore_etcd_subscription_free(watching);
     gocore_etcd_lock_free(held);

@@ -11,7 +11,7 @@ public:
     {
     }
 
-    void obey(const std::string &what, const std::string &line)
+    void execute(const std::string &what, const std::string &line)
     {
         const auto key = text(line, "key");
         etcd::SharedLockOptions options;
@@ -36,7 +36,7 @@ public:
         } else if (what == "close") {
             client_.close();
             emit(R"({"event":"closed"})");
-        } else if (!elections_.obey(what, line) && !services_.obey(what, line)) {
+        } else if (!elections_.execute(what, line) && !services_.execute(what, line)) {
             emit(R"({"event":"failed","do":)", quoted(what.c_str()), R"(,"kind":"Unknown","message":"no such command"})");
         }
     }
@@ -92,7 +92,7 @@ int main(int argc, char **argv)
         for (std::string line; what != "close" && std::getline(std::cin, line);) {
             what = text(line, "do");
             try {
-                agent.obey(what, line);
+                agent.execute(what, line);
             } catch (const etcd::Error &error) {
                 failed(what, error);
             }

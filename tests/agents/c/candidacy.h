@@ -70,7 +70,7 @@ static inline void begin(struct beside *beside, void *(*work)(void *))
     beside->begun = pthread_create(&beside->thread, NULL, work, beside) == 0;
 }
 
-struct stand {
+struct candidate {
     char journal[1024], identity[1024];
     /* Written before the first callback. */
     gocore_etcd_candidacy *candidacy;
@@ -79,7 +79,7 @@ struct stand {
 /* Reports from when until when this process believed that it led. Each check counts with a time read before it, so that
  * a pause in between never makes the belief look longer. Continues to write after the loss, so that etcd must
  * decide. */
-static inline void lead(const struct stand *stand, gocore_etcd_leadership *leadership)
+static inline void lead(const struct candidate *candidate, gocore_etcd_leadership *leadership)
 {
     struct beside writing, proclaiming;
     long long token = gocore_etcd_leadership_token(leadership), from = now(), until = from;
@@ -91,9 +91,10 @@ static inline void lead(const struct stand *stand, gocore_etcd_leadership *leade
     memset(&writing, 0, sizeof writing);
     memset(&proclaiming, 0, sizeof proclaiming);
     writing.leadership = proclaiming.leadership = leadership;
-    writing.journal = stand->journal;
+    writing.journal = candidate->journal;
     snprintf(writing.text, sizeof writing.text, "%lld", token);
-    EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", quoted(stand->identity), token, from);
+    EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", quoted(candidate->identity), token,
+         from);
     for (turn = 0; late < 100; turn++) {
         long long moment = now();
         if (late == 0 && gocore_etcd_leadership_is_leader(leadership))
@@ -106,7 +107,7 @@ static inline void lead(const struct stand *stand, gocore_etcd_leadership *leade
                 begin(&writing, write_journal);
         }
         if (turn % 200 == 199 && is_free(&proclaiming)) {
-            snprintf(proclaiming.text, sizeof proclaiming.text, "%s#%d", stand->identity, turn);
+            snprintf(proclaiming.text, sizeof proclaiming.text, "%s#%d", candidate->identity, turn);
             begin(&proclaiming, proclaim);
         }
         nanosleep(&pause, NULL);
@@ -121,17 +122,17 @@ static inline void lead(const struct stand *stand, gocore_etcd_leadership *leade
 static inline void on_standing(void *user_data, int32_t state, uint64_t place, int64_t token,
                                const gocore_etcd_error *problem)
 {
-    struct stand *stand = user_data;
+    struct candidate *candidate = user_data;
     gocore_etcd_leadership *leadership;
     (void)place;
     (void)token;
     if (problem != NULL)
-        failed("stand", gocore_etcd_error_clone(problem));
+        failed("candidacy", gocore_etcd_error_clone(problem));
     if (problem != NULL || state != GOCORE_ETCD_CANDIDACY_LEADING)
         return;
-    leadership = gocore_etcd_candidacy_leadership(stand->candidacy);
+    leadership = gocore_etcd_candidacy_leadership(candidate->candidacy);
     if (leadership != NULL)
-        lead(stand, leadership);
+        lead(candidate, leadership);
     gocore_etcd_leadership_free(leadership);
 }
 

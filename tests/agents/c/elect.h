@@ -7,7 +7,7 @@
 
 static gocore_etcd_leadership *led;
 static gocore_etcd_subscription *led_watching, *observing;
-static struct stand standing;
+static struct candidate the_candidate;
 
 static inline void leads(gocore_etcd_leadership *leadership, const char *identity)
 {
@@ -82,11 +82,11 @@ static inline int elect(const char *what, const char *key, const char *line)
     } else if (strcmp(what, "observe") == 0) {
         gocore_etcd_subscription_free(observing);
         gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observing, &err);
-    } else if (strcmp(what, "stand") == 0) {
-        text_of(line, "journal", standing.journal, sizeof standing.journal);
-        strcpy(standing.identity, identity);
-        gocore_etcd_election_candidacy(client, key, identity, &options, on_standing, &standing, NULL,
-                                       &standing.candidacy, &err);
+    } else if (strcmp(what, "candidacy") == 0) {
+        text_of(line, "journal", the_candidate.journal, sizeof the_candidate.journal);
+        strcpy(the_candidate.identity, identity);
+        gocore_etcd_election_candidacy(client, key, identity, &options, on_standing, &the_candidate, NULL,
+                                       &the_candidate.candidacy, &err);
     } else {
         return 0;
     }
@@ -100,7 +100,7 @@ static inline void free_elections(void)
     gocore_etcd_subscription_free(observing);
     gocore_etcd_subscription_free(led_watching);
     gocore_etcd_leadership_free(led);
-    gocore_etcd_candidacy_free(standing.candidacy);
+    gocore_etcd_candidacy_free(the_candidate.candidacy);
 }
 
 #endif

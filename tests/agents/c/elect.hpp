@@ -13,7 +13,7 @@ public:
     explicit Elections(etcd::Client &client) : client_(client) {}
 
     /// Executes a command about elections. Returns false if `what` is another command.
-    bool obey(const std::string &what, const std::string &line)
+    bool execute(const std::string &what, const std::string &line)
     {
         const auto key = text(line, "key"), identity = text(line, "identity");
         etcd::ElectionOptions options;
@@ -42,8 +42,8 @@ public:
                 else
                     observed(leader);
             });
-        } else if (what == "stand") {
-            stand(key, identity, options, text(line, "journal"));
+        } else if (what == "candidacy") {
+            start_candidacy(key, identity, options, text(line, "journal"));
         } else {
             return false;
         }
@@ -69,7 +69,7 @@ private:
     }
 
     /// Leads whenever the candidacy wins, inside the handler, because a slow handler delays only its own subscription.
-    void stand(const std::string &key, const std::string &identity, const etcd::ElectionOptions &options,
+    void start_candidacy(const std::string &key, const std::string &identity, const etcd::ElectionOptions &options,
                const std::string &journal)
     {
         // The handler may be called before `standing_` is set, so it waits for this.
@@ -79,7 +79,7 @@ private:
             key, identity, options,
             [this, identity, journal, is_known](const etcd::CandidacyState &state, const etcd::Error &problem) {
                 if (problem)
-                    return failed("stand", problem);
+                    return failed("candidacy", problem);
                 is_known.wait();
                 const auto leadership = standing_.leadership();
                 if (state.standing == etcd::Standing::leading && leadership)

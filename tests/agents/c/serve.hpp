@@ -25,7 +25,7 @@ public:
     explicit Services(etcd::Client &client) : client_(client) {}
 
     /// Executes a command about services or configuration. Returns false if `what` is another command.
-    bool obey(const std::string &what, const std::string &line)
+    bool execute(const std::string &what, const std::string &line)
     {
         if (what == "register") {
             etcd::RegisterOptions options;

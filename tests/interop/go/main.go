@@ -71,7 +71,7 @@ func main() {
 			failed("parse", err)
 			continue
 		}
-		if err := a.obey(context.Background(), c); err != nil {
+		if err := a.execute(context.Background(), c); err != nil {
 			failed(c.Do, err)
 		}
 		if c.Do == "close" {
@@ -80,7 +80,7 @@ func main() {
 	}
 }
 
-func (a *agent) obey(ctx context.Context, c command) error {
+func (a *agent) execute(ctx context.Context, c command) error {
 	switch c.Do {
 	case "lock", "try_lock", "is_held", "unlock", "count":
 		return a.locks(ctx, c)

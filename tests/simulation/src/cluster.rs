@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use crate::network::{Direction, End, Paths, locked};
 use crate::random;
 use crate::rpc_error::{self, RpcError};
-use crate::store::{Store, Tick};
+use crate::store::{LeaseClock, Store};
 use crate::trace;
 use crate::users::{Tokens, Users};
 
@@ -173,8 +173,8 @@ impl Cluster {
         locked(&self.0.observers).push(observer);
     }
 
-    pub(crate) fn tick(&self) -> Tick {
-        Tick { now: Instant::now(), second: self.0.settings.second }
+    pub(crate) fn clock(&self) -> LeaseClock {
+        LeaseClock { now: Instant::now(), second: self.0.settings.second }
     }
 
     /// Reads the store.
@@ -196,7 +196,7 @@ impl Cluster {
     pub(crate) async fn propose<T>(
         &self,
         member: usize,
-        change: impl FnOnce(&mut Store, Tick) -> T,
+        change: impl FnOnce(&mut Store, LeaseClock) -> T,
     ) -> Result<(i64, T), RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
@@ -247,16 +247,16 @@ impl Cluster {
     /// exist.
     pub(crate) async fn renew(&self, member: usize, lease: i64) -> Result<(i64, i64), RpcError> {
         self.leader_for(member, Instant::now() + REQUEST_TIMEOUT).await?;
-        let ttl = locked(&self.0.store).renew(lease, self.tick());
+        let ttl = locked(&self.0.store).renew(lease, self.clock());
         self.0.leases_changed.send_replace(());
         Ok((*self.applied(member).borrow(), ttl))
     }
 
-    fn commit<T>(&self, change: impl FnOnce(&mut Store, Tick) -> T) -> (i64, T) {
+    fn commit<T>(&self, change: impl FnOnce(&mut Store, LeaseClock) -> T) -> (i64, T) {
         let (before, after, result, events) = {
             let mut store = locked(&self.0.store);
             let before = store.revision();
-            let result = change(&mut store, self.tick());
+            let result = change(&mut store, self.clock());
             let after = store.revision();
             (before, after, result, store.changes(before, after).cloned().collect::<Vec<_>>())
         };

@@ -1,6 +1,7 @@
 //! Runs the whole library in simulated time, with a model of etcd and faults that follow from a seed.
 //!
 //! `cargo xtask simulate` builds this with the flags that it needs. In an ordinary build, this crate is empty.
+//! A schedule is one run: a scenario with the faults and the order of tasks that its seed gives.
 //!
 //! # Layout
 //! - `world`: one simulated world on a thread of its own; `command`: the command line

@@ -25,18 +25,18 @@ mod watch;
 pub(crate) async fn serve(cluster: Cluster, member: usize, connection: End) {
     // The client may disappear at any time.
     let Ok(mut connection) = server::handshake(connection).await else { return };
-    while let Some(Ok((request, head))) = connection.accept().await {
-        tokio::spawn(respond(Member { cluster: cluster.clone(), member, token: None }, request, head));
+    while let Some(Ok((request, sender))) = connection.accept().await {
+        tokio::spawn(respond(Member { cluster: cluster.clone(), member, token: None }, request, sender));
     }
 }
 
-async fn respond(member: Member, request: Request<RecvStream>, head: SendResponse<Bytes>) {
-    let (head_of_request, body) = request.into_parts();
-    let method = head_of_request.uri.path().rsplit('/').next().unwrap_or_default();
-    let token = head_of_request.headers.get("token").and_then(|token| token.to_str().ok());
+async fn respond(member: Member, request: Request<RecvStream>, sender: SendResponse<Bytes>) {
+    let (head, body) = request.into_parts();
+    let method = head.uri.path().rsplit('/').next().unwrap_or_default();
+    let token = head.headers.get("token").and_then(|token| token.to_str().ok());
     let member = Member { token: token.map(str::to_owned), ..member };
     let requests = Requests::new(member.member, method, body);
-    let responses = Responses::new(member.member, method, head);
+    let responses = Responses::new(member.member, method, sender);
     // If the client has disconnected, there is no one to report an error to.
     let _: Result<(), Disconnected> = match method {
         _ if member.cluster.settings().is_learner && !matches!(method, "Status" | "Range") => {
@@ -66,16 +66,16 @@ impl Member {
     ) -> Result<(), Disconnected> {
         /// Decodes the request, responds with the value of the expression, and adds the header.
         macro_rules! respond {
-            ($request:ident: $Request:ty => $respond:expr) => {{
+            ($request:ident: $Request:ty => $handle:expr) => {{
                 let Some(received) = requests.next::<$Request>().await else { return Ok(()) };
-                let respond = async {
+                let handling = async {
                     let $request = received?;
-                    let (revision, mut respond) = $respond?;
-                    respond.header = Some(self.cluster.header(self.member, revision));
-                    Ok(respond)
+                    let (revision, mut response) = $handle?;
+                    response.header = Some(self.cluster.header(self.member, revision));
+                    Ok(response)
                 };
-                match respond.await {
-                    Ok(respond) => responses.send(&respond).map(|()| Ok(())),
+                match handling.await {
+                    Ok(response) => responses.send(&response).map(|()| Ok(())),
                     Err(rpc_error) => Ok(Err::<(), RpcError>(rpc_error)),
                 }
             }};
@@ -92,17 +92,17 @@ impl Member {
                 self.change(Vec::new(), |store| compact(store).map(|()| PbCompactionResponse::default())).await
             }),
             "LeaseGrant" => respond!(request: PbLeaseGrantRequest => {
-                let tick = self.cluster.tick();
-                self.write(Vec::new(), |store| store.grant(&request, tick)).await
+                let clock = self.cluster.clock();
+                self.write(Vec::new(), |store| store.grant(&request, clock)).await
             }),
             "LeaseRevoke" => respond!(request: PbLeaseRevokeRequest => {
                 let revoke = |store: &mut Store| store.revoke(request.id);
                 self.change(Vec::new(), |store| revoke(store).map(|()| PbLeaseRevokeResponse::default())).await
             }),
             "LeaseTimeToLive" => respond!(request: PbLeaseTimeToLiveRequest => {
-                let tick = self.cluster.tick();
+                let clock = self.cluster.clock();
                 let revision = self.cluster.catch_up(self.member).await;
-                revision.map(|at| (at, self.cluster.store(|store| store.time_to_live(request.id, request.keys, tick))))
+                revision.map(|at| (at, self.cluster.store(|store| store.time_to_live(request.id, request.keys, clock))))
             }),
             "LeaseLeases" => respond!(_request: PbLeaseLeasesRequest => {
                 let revision = self.cluster.catch_up(self.member).await;

@@ -11,7 +11,7 @@ use crate::rpc_error::{self, RpcError};
 mod lease;
 mod txn;
 
-pub(crate) use self::lease::Tick;
+pub(crate) use self::lease::LeaseClock;
 
 /// The event types of a put and a delete, as etcd numbers them.
 pub(crate) const PUT: i32 = 0;

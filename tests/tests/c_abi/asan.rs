@@ -35,7 +35,7 @@ fn missing() -> Option<&'static str> {
 /// A directory with the instrumented library, built beside the ordinary one.
 fn sanitized() -> PathBuf {
     let program = std::env::current_exe().expect("our own path");
-    let target = program.ancestors().nth(3).expect("it lies in target/debug/deps").join("asan");
+    let target = program.ancestors().nth(3).expect("it is in target/debug/deps").join("asan");
     let mut build = Command::new("rustup");
     build.current_dir(root()).args(["run", "nightly", "cargo", "build", "--quiet", "--locked"]);
     build.args(["--package", "gocore-etcd-ffi", "--target", HOST, "--target-dir"]).arg(&target);

@@ -264,9 +264,9 @@ fn every_function_of_c_has_its_form_in_cplusplus_or_is_listed_as_an_exception() 
     // Compare whole words, because `gocore_etcd_lock_put` is no use of `gocore_etcd_lock`.
     let words: HashSet<_> = classes.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
     let functions: Vec<_> = declarations(&header).into_iter().map(|(name, _)| name).collect();
-    let owed = |name: &str| NOT_YET.iter().find(|begins| name.starts_with(**begins));
+    let exemption = |name: &str| NOT_YET.iter().find(|begins| name.starts_with(**begins));
     for name in functions.iter().filter(|name| !WITHOUT.contains(name)) {
-        match owed(name) {
+        match exemption(name) {
             Some(begins) => assert!(!words.contains(name), "{name} is there: take {begins} from NOT_YET"),
             None => assert!(words.contains(name), "{name} has no form in C++: write it, or name it in NOT_YET"),
         }

@@ -13,7 +13,7 @@ use gocore_etcd_tests::not_run;
 
 /// The workspace's root.
 pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are in the workspace")
 }
 
 /// A directory beside the library for compiled programs. The next run uses them again.
@@ -45,9 +45,9 @@ pub(crate) fn unless_passed(name: &str, test: &str, check: impl FnOnce()) {
         let output = Command::new(compiler).arg("--version").output();
         output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
     });
-    let circumstances = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
+    let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
     let (passed, shared) = (library_dir().join(name), "tests/tests/c_abi/header.rs");
-    let made = made(&passed, &["include", "tests/src/c.rs", shared, test], &circumstances, || {
+    let made = made(&passed, &["include", "tests/src/c.rs", shared, test], &settings, || {
         check();
         Ok(fs::write(&passed, "")?)
     });

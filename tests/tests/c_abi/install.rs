@@ -137,7 +137,7 @@ fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
 fn the_licence_of_everything_that_is_linked_in_is_installed() {
     let installed = Installed::new();
     let documents = installed.prefix().join("share/doc/gocore_etcd");
-    let read = |name: &str| fs::read_to_string(documents.join(name)).expect("a text");
+    let read = |name: &str| fs::read_to_string(documents.join(name)).expect("a string");
     assert!(read("LICENSE").contains("Redistribution and use"));
     let others = read("THIRD_PARTY_LICENSES");
     // Parts of ring have their own licences. tonic-prost only has the licence of its repository.

@@ -217,9 +217,9 @@ async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
     let output = run(compile("async.cpp"), vec![server.endpoint()]).await;
     // The exceptions of handlers while nobody subscribes to the log, and that of a log handler.
     let printed = String::from_utf8_lossy(&output.stderr);
-    let unheard = ["thrown unheard", "something that is not a std::exception", "thrown unheard again"];
-    let unheard = unheard.map(|what| format!("gocore_etcd: a handler threw: {what}\n"));
-    assert_eq!(printed, unheard.concat());
+    let unlogged = ["thrown unlogged", "something that is not a std::exception", "thrown unlogged again"];
+    let unlogged = unlogged.map(|what| format!("gocore_etcd: a handler threw: {what}\n"));
+    assert_eq!(printed, unlogged.concat());
 }
 
 #[tokio::test]
@@ -318,5 +318,5 @@ async fn closing_waits_for_callbacks_also_when_etcd_is_unavailable() {
     agent.send(&json!({"do": "close"})).expect("the program listens");
     let closed = agent.expect("closed", soon).await;
     assert_eq!(closed.body["returned"], 2, "the work has returned, and user_free has run: {closed:?}");
-    assert_eq!(closed.body["status"], ErrorKind::DeadlineExceeded as i64, "the leadership could not be given back");
+    assert_eq!(closed.body["status"], ErrorKind::DeadlineExceeded as i64, "the leadership could not be released");
 }

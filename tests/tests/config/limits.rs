@@ -68,8 +68,8 @@ async fn an_old_server_takes_as_many_values() {
     let source = client.config_source("app").expect("source");
     source.save_if(&leaves(4000, 1), 0).await.expect("save");
     source.save(&leaves(4001, 2)).await.expect("save");
-    let unknowing = client.config_source("app").expect("source");
-    let revision = unknowing.save(&leaves(4000, 3)).await.expect("save");
+    let fresh_source = client.config_source("app").expect("source");
+    let revision = fresh_source.save(&leaves(4000, 3)).await.expect("save");
     let stored = stored(&client).await;
     assert_eq!(stored.len(), 4000);
     assert!(stored.values().all(|leaf| *leaf == ("3".to_owned(), revision)));
@@ -83,8 +83,8 @@ async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
 
     let source = client.config_source("app").expect("source");
     for size in [3, 200] {
-        let unknowing = client.config_source("app").expect("source");
-        unknowing.save(&leaves(size, 1)).await.expect("save");
+        let fresh_source = client.config_source("app").expect("source");
+        fresh_source.save(&leaves(size, 1)).await.expect("save");
         let revision = source.load().await.expect("load").revision();
         let revision = source.save_if(&leaves(size, 2), revision).await.expect("save");
         let change = source.watch().expect("watch").next().await.expect("the present document");

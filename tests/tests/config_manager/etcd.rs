@@ -106,7 +106,7 @@ async fn every_save_is_reported_once_and_never_partly() {
     let client = client_of(&server).await;
     let manager = in_etcd(&client, settings("a", 1)).await;
     let other = in_etcd(&client, settings("a", 1)).await;
-    let (reported, other_told) = (HandlerCalls::of(&manager), HandlerCalls::of(&other));
+    let (reported, other_reported) = (HandlerCalls::of(&manager), HandlerCalls::of(&other));
     manager.start_watch().await.expect("watch");
     other.start_watch().await.expect("watch");
     for port in 2..10 {
@@ -117,12 +117,12 @@ async fn every_save_is_reported_once_and_never_partly() {
         } else {
             manager.write(settings("a", port)).await.expect("write");
         }
-        for reported in [&reported, &other_told] {
+        for reported in [&reported, &other_reported] {
             assert_eq!(reported.next().await, format!("{} -> {port}", port - 1));
         }
     }
     reported.assert_no_more();
-    other_told.assert_no_more();
+    other_reported.assert_no_more();
 }
 
 #[tokio::test]
@@ -164,7 +164,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let client = Client::connect(config).await.expect("connect");
     let manager = in_etcd(&client, settings("a", 80)).await;
     let reported = HandlerCalls::of(&manager);
-    let error = manager.start_watch().await.expect_err("etcd is away");
+    let error = manager.start_watch().await.expect_err("etcd is unavailable");
     assert!(error.is_retryable() && error.to_string().contains("call start_watch again"), "{error}");
     assert_eq!((manager.age(), manager.get().server.port), (None, 80));
     assert!(manager.last_error().is_some());

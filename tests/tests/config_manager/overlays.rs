@@ -90,7 +90,7 @@ async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_con
     let error = manager.write(settings("second", 3)).await.expect_err("the overlay has changed");
     assert!(error.kind() == ErrorKind::Conflict && error.to_string().contains("\"host\""), "{error}");
     assert_eq!(base.read(), "server: {port: 2}\n");
-    // The program has been told, so now it means this value.
+    // The conflict was reported, so the program now wants to store this value.
     manager.write(settings("second", 3)).await.expect("write");
     manager.update(|_| settings("first", 3)).await.expect("update");
     assert_eq!(base.read(), "server: {port: 3}\nhost: first\n");

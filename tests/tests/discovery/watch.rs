@@ -72,9 +72,9 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
     }
     churn.end(&other).await;
     known.until_end(&mut watch, &other).await;
-    let truth = other.discover("a").await.expect("discover").instances;
-    assert_eq!(known.instances.into_values().collect::<Vec<_>>(), truth);
-    eventually(SOON, "the view is up to date", async || (view.instances() == truth).then_some(())).await;
+    let stored = other.discover("a").await.expect("discover").instances;
+    assert_eq!(known.instances.into_values().collect::<Vec<_>>(), stored);
+    eventually(SOON, "the view is up to date", async || (view.instances() == stored).then_some(())).await;
 }
 
 #[tokio::test]

@@ -39,7 +39,7 @@ async fn the_failure_of_an_agent_that_exits_hangs_or_prints_garbage_shows_its_la
         let until_written = async || last.to_string().contains("before").then_some(());
         gocore_etcd_tests::eventually(LONG, "its line", until_written).await;
         let expected = AssertUnwindSafe(agent.expect("answer", Duration::from_secs(1))).catch_unwind().await;
-        let panic = *expected.expect_err("it does not answer").downcast::<String>().expect("a text");
+        let panic = *expected.expect_err("it does not answer").downcast::<String>().expect("a string");
         assert!(panic.contains(why) && panic.contains("\n  before"), "{panic}");
     }
 }

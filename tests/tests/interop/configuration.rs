@@ -14,7 +14,7 @@ const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),
     ("more than 128 values", |pair| many_values(pair).boxed_local()),
     ("a watch", |pair| watched(pair).boxed_local()),
-    ("settings from a file and from etcd", |pair| followed(pair).boxed_local()),
+    ("settings from a file and from etcd", |pair| layered(pair).boxed_local()),
     ("a rollback", |pair| rolled_back(pair).boxed_local()),
 ];
 
@@ -130,7 +130,7 @@ async fn changed(agent: &mut Agent, old: &str, new: &str) {
 
 /// A program follows the settings that another program saves on top of its file. It reports each change once, and never
 /// applies an invalid document.
-async fn followed(pair: Pair) {
+async fn layered(pair: Pair) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\nlabels:\n  zone: a\n").expect("written");
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);

@@ -57,7 +57,7 @@ async fn every_comparison_has_the_documented_result() {
     let lease = server.client().await.lease_client().grant(60, None).await.expect("grant").id();
     let created = kv.put("/k", "m").await.expect("put");
     let changed = kv.put_under("/k", "m", lease).await.expect("put");
-    let judge = |cmp, ordering: std::cmp::Ordering| match cmp {
+    let evaluate = |cmp, ordering: std::cmp::Ordering| match cmp {
         Equal => ordering.is_eq(),
         NotEqual => ordering.is_ne(),
         Greater => ordering.is_gt(),
@@ -72,12 +72,12 @@ async fn every_comparison_has_the_documented_result() {
                 ("lease", lease, Compare::lease("/k", cmp, lease + step)),
             ];
             for (what, actual, compare) in compares {
-                let expected = judge(cmp, actual.cmp(&(actual + step)));
+                let expected = evaluate(cmp, actual.cmp(&(actual + step)));
                 assert_eq!(holds(&kv, compare).await, expected, "{what} {cmp:?} {step:+}");
             }
         }
         for value in ["l", "m", "n"] {
-            let expected = judge(cmp, "m".cmp(value));
+            let expected = evaluate(cmp, "m".cmp(value));
             assert_eq!(holds(&kv, Compare::value("/k", cmp, value)).await, expected, "value {cmp:?} {value}");
         }
     }

@@ -62,8 +62,9 @@ impl Candidate {
         let mut agent = agent(program, "/go-core", &endpoints).await;
         let identity = format!("{}-{nth}", program.language.name());
         let ttl_ms = TTL.as_millis() as u64;
-        let stand = json!({"do": "stand", "key": "k", "identity": identity, "ttl_ms": ttl_ms, "journal": JOURNAL});
-        agent.send(&stand).expect("the agent listens");
+        let command =
+            json!({"do": "candidacy", "key": "k", "identity": identity, "ttl_ms": ttl_ms, "journal": JOURNAL});
+        agent.send(&command).expect("the agent listens");
         Candidate { program, identity, agent, proxies }
     }
 }
@@ -144,13 +145,13 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
         candidates.push(Candidate::begin(&cluster, program, 0).await);
     }
 
-    let (mut beliefs, mut deck) = (Beliefs::default(), Vec::new());
+    let (mut beliefs, mut next_faults) = (Beliefs::default(), Vec::new());
     for round in 0..seed::faults(FAULTS.len() as u32) {
-        if deck.is_empty() {
-            deck = FAULTS.to_vec();
-            rng.shuffle(&mut deck);
+        if next_faults.is_empty() {
+            next_faults = FAULTS.to_vec();
+            rng.shuffle(&mut next_faults);
         }
-        let fault = deck.pop().expect("a fault");
+        let fault = next_faults.pop().expect("a fault");
         let leader = leading(&etcd, &candidates).await;
         sleep(TTL.mul_f64(rng.f64() / 2.0)).await;
         let (member, lasting) = (rng.usize(..3), TTL.mul_f64(0.3 + 1.3 * rng.f64()));

@@ -70,14 +70,14 @@ async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client
 #[tokio::test]
 async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let cluster = Cluster::start(3).await;
-    let (leader, laggard) = (cluster.leader().await, cluster.follower().await);
+    let (leader, lagging) = (cluster.leader().await, cluster.follower().await);
     let (holder, etcd) = (client([cluster.endpoints()[leader].clone()]).await, cluster.client(leader).await);
     let held = holder.lock("k", TTL).await.expect("lock");
-    let queued = client_preferring(&cluster, leader, laggard).await;
+    let queued = client_preferring(&cluster, leader, lagging).await;
     let metrics = async |member| cluster.server(member).metrics().await;
-    let (watched, before) = (metrics(leader).await.watchers(), metrics(laggard).await);
+    let (watched, before) = (metrics(leader).await.watchers(), metrics(lagging).await);
 
-    cluster.isolate(laggard);
+    cluster.isolate(lagging);
     let waiter = Kind::Lock.waiting(&queued, "k", TTL);
     Kind::Lock.until_contenders(&etcd, "k", 2).await;
     let watches = async || (metrics(leader).await.watchers() > watched).then_some(());
@@ -85,6 +85,6 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     held.unlock().await.expect("unlock");
     let owned = outcome(waiter).await.expect("its turn");
     // This member would be asked next, but it knows neither of the release nor of the waiter.
-    assert_eq!(metrics(laggard).await.requests_of("Txn"), before.requests_of("Txn"));
+    assert_eq!(metrics(lagging).await.requests_of("Txn"), before.requests_of("Txn"));
     assert!(owned.is_held());
 }

@@ -71,10 +71,10 @@ impl Replica {
         }
     }
 
-    async fn assert_true(&self, client: &Client, prefix: &str) {
+    async fn assert_matches_etcd(&self, client: &Client, prefix: &str) {
         let listing = client.kv().list(Range::prefix(prefix)).await.expect("list");
-        let truth: BTreeMap<_, _> = listing.kvs.into_iter().map(|kv| (kv.key, kv.mod_revision)).collect();
-        assert_eq!(self.keys, truth);
+        let stored: BTreeMap<_, _> = listing.kvs.into_iter().map(|kv| (kv.key, kv.mod_revision)).collect();
+        assert_eq!(self.keys, stored);
     }
 }
 
@@ -164,7 +164,7 @@ async fn no_event_is_lost_or_repeated_while_connections_break_and_the_server_res
     replica.until(&mut watch, "/w/end").await;
     let lost: Vec<_> = puts.into_iter().filter(|put| *put > begun && !replica.reported.contains(put)).collect();
     assert_eq!(lost, Vec::<i64>::new());
-    replica.assert_true(&writing, "/w/").await;
+    replica.assert_matches_etcd(&writing, "/w/").await;
     assert_eq!(replica.snapshots, 1, "resumed each time, never listed again");
 }
 
@@ -175,7 +175,7 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
     let kv = client.kv();
     let mut slow = kv.watch(Range::prefix("/w/")).expect("watch");
     let mut quick = kv.watch(Range::prefix("/w/")).expect("watch");
-    let (mut slow_replica, mut quick_picture) = (Replica::default(), Replica::default());
+    let (mut slow_replica, mut quick_replica) = (Replica::default(), Replica::default());
     slow_replica.update(next(&mut slow).await);
     // Make sure that the following changes arrive as events.
     kv.put("/w/begin", "").await.expect("put");
@@ -186,10 +186,10 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
         kv.commit(puts.fold(Txn::new(), Txn::then)).await.expect("commit");
     }
     kv.put("/w/end", "").await.expect("put");
-    quick_picture.until(&mut quick, "/w/end").await;
-    quick_picture.assert_true(&client, "/w/").await;
+    quick_replica.until(&mut quick, "/w/end").await;
+    quick_replica.assert_matches_etcd(&client, "/w/").await;
     slow_replica.until(&mut slow, "/w/end").await;
-    slow_replica.assert_true(&client, "/w/").await;
+    slow_replica.assert_matches_etcd(&client, "/w/").await;
     assert!(slow_replica.coalesced && slow_replica.snapshots == 1);
 }
 

@@ -41,7 +41,7 @@ async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch
     proxy.pass();
     put(&writing, "/w/end").await;
     replica.until(&mut watch, "/w/end").await;
-    replica.assert_true(&writing, "/w/").await;
+    replica.assert_matches_etcd(&writing, "/w/").await;
     assert_eq!(replica.snapshots, 2);
 }
 
@@ -62,7 +62,7 @@ async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() 
     replica.update(update);
     put(&writing, "/w/end").await;
     replica.until(&mut watch, "/w/end").await;
-    replica.assert_true(&writing, "/w/").await;
+    replica.assert_matches_etcd(&writing, "/w/").await;
 }
 
 /// The new cluster has the old id, and the watch has no response yet that it could compare with.
@@ -87,5 +87,5 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     put(&writing, "/w/end").await;
     proxy.pass();
     replica.until(&mut watch, "/w/end").await;
-    replica.assert_true(&writing, "/w/").await;
+    replica.assert_matches_etcd(&writing, "/w/").await;
 }

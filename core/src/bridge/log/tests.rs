@@ -23,7 +23,7 @@ fn listening(max: LogLevel) -> (Arc<Log>, Arc<AtomicUsize>) {
 #[test]
 fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
     let (loud, _) = listening(LogLevel::Debug);
-    let (calm, _) = listening(LogLevel::Warn);
+    let (warnings_only, _) = listening(LogLevel::Warn);
     tracing::debug!(key = "/a", "levels: a detail");
     tracing::trace!("levels: too verbose");
     tracing::warn!(count = 7, "levels: a warning");
@@ -31,7 +31,7 @@ fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
     let warning = (LogLevel::Warn, "levels: a warning count=7".to_owned());
     let detail = (LogLevel::Debug, "levels: a detail key=\"/a\"".to_owned());
     assert_eq!(taken(&loud, "levels:").0, [detail, warning.clone()]);
-    assert_eq!(taken(&calm, "levels:").0, [warning]);
+    assert_eq!(taken(&warnings_only, "levels:").0, [warning]);
 }
 
 #[test]

@@ -190,9 +190,12 @@ async fn an_error_names_file_line_and_column_and_no_value() {
         let situation = with(text);
         let error = situation.refused().await;
         assert_eq!(error.kind(), ErrorKind::Malformed);
-        let said = error.to_string();
-        println!("{said}");
-        assert!(said.contains(place) && said.contains("billing.yaml") && !said.contains("hush"), "{text:?}: {said}");
+        let message = error.to_string();
+        println!("{message}");
+        assert!(
+            message.contains(place) && message.contains("billing.yaml") && !message.contains("hush"),
+            "{text:?}: {message}"
+        );
     }
 }
 

@@ -95,7 +95,7 @@ enum Step {
         value: u8,
     },
     /// The watch reports the changes since its last report: all of them, or coalesced to the newest of each key.
-    Tell {
+    Report {
         coalesced: bool,
     },
     /// The changes are lost, and the watch reports a snapshot instead.
@@ -106,7 +106,7 @@ enum Step {
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         6 => (0..4usize, 0..6u8).prop_map(|(key, value)| Step::Write { key, value }),
-        2 => any::<bool>().prop_map(|coalesced| Step::Tell { coalesced }),
+        2 => any::<bool>().prop_map(|coalesced| Step::Report { coalesced }),
         1 => Just(Step::Resync),
         1 => any::<bool>().prop_map(Step::Connected),
     ]
@@ -148,7 +148,7 @@ proptest! {
         let mut store: BTreeMap<usize, (u8, i64)> = BTreeMap::new();
         let (mut revision, mut reported) = (1, 0);
         let mut unreported: Vec<Change> = Vec::new();
-        for step in steps.into_iter().chain([Step::Tell { coalesced: true }]) {
+        for step in steps.into_iter().chain([Step::Report { coalesced: true }]) {
             let updates = match step {
                 Step::Write { key, value: 0 } => {
                     if store.remove(&key).is_some() {
@@ -164,7 +164,7 @@ proptest! {
                     unreported.push(Change::put(kv(KEYS[key].0, value(key, written), revision)));
                     continue;
                 }
-                Step::Tell { coalesced } => {
+                Step::Report { coalesced } => {
                     let mut changes = std::mem::take(&mut unreported);
                     if coalesced {
                         let newest: BTreeMap<_, _> = changes.iter().map(|c| (c.key().to_vec(), c.revision())).collect();

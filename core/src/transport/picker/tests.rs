@@ -15,10 +15,10 @@ use crate::transport::traffic_class::TrafficClass;
 
 pub(in crate::transport) fn endpoints(count: u32) -> Vec<Arc<Endpoint>> {
     let shared = SharedState::new(Tokens::new(None), Vec::new(), std::time::Duration::ZERO);
-    let dialer = ConnectionSettings::new(&ClientConfig::new(["127.0.0.1:1"]), None);
+    let settings = ConnectionSettings::new(&ClientConfig::new(["127.0.0.1:1"]), None);
     let endpoint = |id| {
         let address = Address::parse(&format!("127.0.0.1:{}", 10_000 + id), false).unwrap();
-        let target = dialer.target(&address).unwrap();
+        let target = settings.target(&address).unwrap();
         Endpoint::new(EndpointId(id), address, target, Arc::clone(&shared))
     };
     (0..count).map(endpoint).collect()

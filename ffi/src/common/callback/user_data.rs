@@ -11,7 +11,7 @@ pub(crate) struct UserData {
     data: *mut c_void,
     free: gocore_etcd_user_free,
     /// Identifies the process that created it, to detect a fork.
-    born: Generation,
+    created_in: Generation,
 }
 
 // SAFETY: by the conventions `user_data` may be used on the library's threads. The library only passes it on.
@@ -21,7 +21,7 @@ unsafe impl Sync for UserData {}
 
 impl UserData {
     pub(crate) fn new(data: *mut c_void, free: gocore_etcd_user_free) -> Self {
-        Self { data, free, born: Generation::current() }
+        Self { data, free, created_in: Generation::current() }
     }
 
     /// Whether there is neither data to pass on nor a function to free it.
@@ -37,7 +37,7 @@ impl UserData {
 
 impl Drop for UserData {
     fn drop(&mut self) {
-        if let (Some(free), true) = (self.free, self.born.is_current()) {
+        if let (Some(free), true) = (self.free, self.created_in.is_current()) {
             allow_signals(|| free(self.data));
         }
     }

@@ -42,7 +42,7 @@ pub(crate) struct Events {
     /// Cancelled when no further callback may begin, for whatever reason. Ends the task that waits for events.
     cancelled: CancelToken,
     /// Identifies the process that created it, to detect a fork.
-    born: Generation,
+    created_in: Generation,
 }
 
 struct State {
@@ -69,7 +69,7 @@ pub(crate) fn cancel_current() -> bool {
     let current = CURRENT.take();
     CURRENT.set(current.clone());
     // After a fork in the callback, the subscription belongs to the parent.
-    let own = current.as_ref().filter(|events| events.born.is_current());
+    let own = current.as_ref().filter(|events| events.created_in.is_current());
     own.inspect(|events| events.cancel()).is_some()
 }
 
@@ -83,8 +83,8 @@ impl Events {
             is_urgent: false,
             over: false,
         };
-        let (ended, cancelled, born) = (Default::default(), CancelToken::new(), Generation::current());
-        Arc::new(Self { executor, state: Mutex::new(state), ended, cancelled, born })
+        let (ended, cancelled, created_in) = (Default::default(), CancelToken::new(), Generation::current());
+        Arc::new(Self { executor, state: Mutex::new(state), ended, cancelled, created_in })
     }
 
     /// Cancelled when the subscription is cancelled or has ended.
@@ -175,7 +175,7 @@ impl Events {
         happens_before(&*self);
         CURRENT.set(outer);
         let after = called.unwrap_or(After::Over);
-        if !self.born.is_current() {
+        if !self.created_in.is_current() {
             // The callback forked, and this is the child: everything here belongs to the parent.
             return std::mem::forget(handler);
         }

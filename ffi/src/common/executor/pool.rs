@@ -178,20 +178,20 @@ impl Pool {
     }
 
     fn spawn(&'static self, state: &mut State) -> std::io::Result<()> {
-        let born = Generation::current();
-        spawn_thread_without_signals("gocore-etcd-cb", move || self.work(born))?;
+        let created_in = Generation::current();
+        spawn_thread_without_signals("gocore-etcd-cb", move || self.work(created_in))?;
         state.threads += 1;
         Ok(())
     }
 
-    fn work(&self, born: Generation) {
+    fn work(&self, created_in: Generation) {
         let mut state = self.lock();
         loop {
             if let Some(job) = state.jobs.pop_front() {
                 drop(state);
                 run(CallbackContext::Callback, job);
                 // The callback forked, and this is the child: everything here belongs to the parent.
-                if !born.is_current() {
+                if !created_in.is_current() {
                     return;
                 }
                 state = self.lock();

@@ -17,10 +17,10 @@ impl OwnThread {
     /// ResourceExhausted if the system provides no thread.
     pub(crate) fn start(op: &'static str, name: &str) -> Result<Self> {
         let (jobs, taken) = mpsc::channel::<Job>();
-        let born = Generation::current();
+        let created_in = Generation::current();
         let work = move || {
             // If a job forked, this is the child, where everything here belongs to the parent.
-            while born.is_current()
+            while created_in.is_current()
                 && let Ok(job) = taken.recv()
             {
                 run(CallbackContext::Work, job);

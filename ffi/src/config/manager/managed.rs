@@ -148,7 +148,7 @@ pub(crate) struct Managed {
     /// The key for errors that name none.
     pub(crate) name: String,
     errors: Mutex<broadcast::Sender<Error>>,
-    born: Generation,
+    created_in: Generation,
     /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
     _running: Running,
 }
@@ -156,7 +156,7 @@ pub(crate) struct Managed {
 impl Managed {
     pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: Running) -> Self {
         let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
-        Self { engine, validator, background, name, errors, born: Generation::current(), _running: running }
+        Self { engine, validator, background, name, errors, created_in: Generation::current(), _running: running }
     }
 
     /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
@@ -243,7 +243,7 @@ impl Managed {
         let merged = Json::from(json(candidate.document()));
         let checked = self.validator.check(&merged);
         // The validator may have forked. The child cannot continue.
-        self.born.check(op)?;
+        self.created_in.check(op)?;
         if let Err(why) = checked {
             return self.decide(op, limit, candidate.fall_back(why)?);
         }

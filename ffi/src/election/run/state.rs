@@ -25,7 +25,7 @@ pub(super) struct RunState {
     user: Weak<UserData>,
     state: Mutex<State>,
     changed: Condvar,
-    born: Generation,
+    created_in: Generation,
 }
 
 #[derive(Default)]
@@ -55,8 +55,8 @@ impl RunState {
     /// Creates the state. Also returns the work, which is the handler of the run's subscription.
     pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: Pending) -> (Arc<Self>, Work) {
         let user = Arc::new(user);
-        let (state, changed, born) = (Mutex::default(), Condvar::new(), Generation::current());
-        let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, born });
+        let (state, changed, created_in) = (Mutex::default(), Condvar::new(), Generation::current());
+        let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, created_in });
         (run.clone(), Work { run, start, user, _pending: pending })
     }
 
@@ -94,7 +94,7 @@ impl RunState {
         let token = state.token;
         drop(state);
         (self.stop)(user.data(), token);
-        if !self.born.is_current() {
+        if !self.created_in.is_current() {
             // `stop` forked, and this is the child: everything here belongs to the parent.
             return mem::forget(user);
         }
@@ -186,7 +186,7 @@ impl Handler for Work {
     fn call(&mut self, _: &CancelToken) -> After {
         let Some((mut leadership, returned)) = self.run.enter() else { return After::Idle };
         let result = (self.start)(self.user.data(), &mut leadership);
-        if !self.run.born.is_current() {
+        if !self.run.created_in.is_current() {
             // The work forked, and this is the child: everything here belongs to the parent.
             mem::forget((leadership, returned));
             return After::Over;

@@ -72,8 +72,8 @@ fn value(object: &Bound<'_, PyAny>, place: &Place<'_>, depth: usize) -> PyResult
         return Ok(Value::Null);
     }
     // Before int, because bool is a subclass of int.
-    if let Ok(truth) = object.cast::<PyBool>() {
-        return Ok(truth.is_true().into());
+    if let Ok(boolean) = object.cast::<PyBool>() {
+        return Ok(boolean.is_true().into());
     }
     if object.is_instance_of::<PyInt>() {
         let whole = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
@@ -134,7 +134,7 @@ pub(super) fn dict<'py>(py: Python<'py>, map: &Map) -> PyResult<Bound<'py, PyDic
 pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
     match value {
         Value::Null => Ok(py.None()),
-        Value::Bool(truth) => truth.into_py_any(py),
+        Value::Bool(boolean) => boolean.into_py_any(py),
         Value::Int(number) => number.into_py_any(py),
         Value::Uint(number) => number.into_py_any(py),
         Value::Float(number) => number.into_py_any(py),

@@ -185,7 +185,7 @@ impl Cluster {
             None => trace!("etcd has no leader"),
         }
         if leader.is_some() {
-            self.commit(|store, tick| store.extend_leases(tick));
+            self.commit(|store, clock| store.extend_leases(clock));
         }
         self.0.term.send_modify(|term| *term = Term { number: term.number + 1, leader });
     }

@@ -49,7 +49,7 @@ pub const ALL: &[Mutation] = &[
         new: "self.next.saturating_sub(1).max(1) + 2 * i64::from(MUTATED)",
     },
     Mutation {
-        name: "change-told-again-at-resume",
+        name: "change-reported-again-at-resume",
         scenario: "watch",
         file: "watch/cursor.rs",
         old: "change.revision() >= self.next",

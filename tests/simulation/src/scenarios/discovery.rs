@@ -29,15 +29,15 @@ pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients = ["server", "caller0", "caller1"].map(str::to_owned);
     let faulty = random::millis(10_000..60_000);
-    let (calm, end) = (Instant::now() + faulty, Instant::now() + faulty + SETTLED);
+    let (faults_end, end) = (Instant::now() + faulty, Instant::now() + faulty + SETTLED);
     let server = world.client("server").await;
     let mut calling = JoinSet::new();
     for name in &clients[1..] {
         calling.spawn(world.process(name).run(call(world.clone(), name.clone(), history.clone(), end)));
     }
-    let serving = world.process("server").run(serve(world.clone(), server.clone(), calm));
+    let serving = world.process("server").run(serve(world.clone(), server.clone(), faults_end));
     let compacting = async {
-        while Instant::now() < calm {
+        while Instant::now() < faults_end {
             sleep(random::millis(500..5000)).await;
             world.cluster.compact().await;
         }

@@ -13,7 +13,7 @@ use crate::world::{World, violated};
 use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
-/// The time limit for an operation. Without faults, each takes only a few requests.
+/// The timeout of an operation. Without faults, each takes only a few requests.
 const SOON: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.

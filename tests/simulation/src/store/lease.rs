@@ -17,12 +17,12 @@ const MAX_TTL: i64 = 9_000_000_000;
 
 /// The clock of the servers: now, and how long a second of theirs takes in real time.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tick {
+pub(crate) struct LeaseClock {
     pub(crate) now: Instant,
     pub(crate) second: Duration,
 }
 
-impl Tick {
+impl LeaseClock {
     fn after(self, seconds: i64) -> Instant {
         self.now + self.second.mul_f64(seconds as f64)
     }
@@ -62,7 +62,7 @@ impl Store {
     pub(crate) fn grant(
         &mut self,
         request: &PbLeaseGrantRequest,
-        tick: Tick,
+        clock: LeaseClock,
     ) -> Result<PbLeaseGrantResponse, RpcError> {
         if request.ttl > MAX_TTL {
             return Err(rpc_error::TTL_TOO_LARGE);
@@ -72,7 +72,7 @@ impl Store {
         }
         let free = (1..).find(|id| !self.leases.contains(*id)).unwrap_or(1);
         let (id, ttl) = (if request.id == 0 { free } else { request.id }, request.ttl.max(MIN_TTL));
-        self.leases.0.insert(id, Lease { ttl, expiry: tick.after(ttl), keys: BTreeSet::new() });
+        self.leases.0.insert(id, Lease { ttl, expiry: clock.after(ttl), keys: BTreeSet::new() });
         Ok(PbLeaseGrantResponse { header: None, id, ttl, error: String::new() })
     }
 
@@ -88,19 +88,19 @@ impl Store {
     }
 
     /// Renews a lease. Returns its TTL; 0 if it does not exist.
-    pub(crate) fn renew(&mut self, id: i64, tick: Tick) -> i64 {
-        let lease = self.leases.0.get_mut(&id).filter(|lease| lease.expiry > tick.now);
+    pub(crate) fn renew(&mut self, id: i64, clock: LeaseClock) -> i64 {
+        let lease = self.leases.0.get_mut(&id).filter(|lease| lease.expiry > clock.now);
         lease.map_or(0, |lease| {
-            lease.expiry = tick.after(lease.ttl);
+            lease.expiry = clock.after(lease.ttl);
             lease.ttl
         })
     }
 
     /// Extends all leases to their full TTL plus one second, as a new leader does, which does not know when they were
     /// renewed.
-    pub(crate) fn extend_leases(&mut self, tick: Tick) {
+    pub(crate) fn extend_leases(&mut self, clock: LeaseClock) {
         for lease in self.leases.0.values_mut() {
-            lease.expiry = tick.after(lease.ttl + 1);
+            lease.expiry = clock.after(lease.ttl + 1);
         }
     }
 
@@ -109,11 +109,11 @@ impl Store {
         self.leases.0.iter().map(|(id, lease)| (lease.expiry, *id)).min()
     }
 
-    pub(crate) fn time_to_live(&self, id: i64, keys: bool, tick: Tick) -> PbLeaseTimeToLiveResponse {
+    pub(crate) fn time_to_live(&self, id: i64, keys: bool, clock: LeaseClock) -> PbLeaseTimeToLiveResponse {
         let Some(lease) = self.leases.0.get(&id) else {
             return PbLeaseTimeToLiveResponse { id, ttl: -1, ..Default::default() };
         };
-        let ttl = lease.expiry.saturating_duration_since(tick.now).as_secs() as i64;
+        let ttl = lease.expiry.saturating_duration_since(clock.now).as_secs() as i64;
         let keys = if keys { lease.keys.iter().cloned().collect() } else { Vec::new() };
         PbLeaseTimeToLiveResponse { header: None, id, ttl, granted_ttl: lease.ttl, keys }
     }

@@ -19,7 +19,7 @@
 //! | `{"do":"resign"}` | `resigned` |
 //! | `{"do":"leader","key":…}` | `leader` (`identity`, `token`, `revision`; null when there is none) |
 //! | `{"do":"observe","key":…}` | `observed` for the current leader and for each change, with the fields of `leader` |
-//! | `{"do":"stand","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
+//! | `{"do":"candidacy","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
 //! | `{"do":"register","name":…,"id":…,"address":…,"ttl_ms":…,"metadata":{…}}` | `registered` (`key`, `lease`, `at_ns`), then `registration` (`state`, in lower case) for each change of its state |
 //! | `{"do":"update","address":…}` | `updated` |
 //! | `{"do":"deregister"}` | `deregistered` |
@@ -140,7 +140,7 @@ impl Agent {
                 }
                 emit(json!({"event": "counted", "turns": turns}));
             }
-            "campaign" | "is_leader" | "lead_put" | "proclaim" | "resign" | "leader" | "observe" | "stand" => {
+            "campaign" | "is_leader" | "lead_put" | "proclaim" | "resign" | "leader" | "observe" | "candidacy" => {
                 self.elect(what, &key, &text("identity"), ttl, command).await?;
             }
             "close" => {
@@ -180,7 +180,7 @@ impl Agent {
             }
             ("leader", _) => emit(describe("leader", self.client.leader(key).await?)),
             ("observe", _) => drop(tokio::spawn(report(self.client.observe(key)?))),
-            ("stand", _) => {
+            ("candidacy", _) => {
                 let candidacy = self.client.candidacy(key, identity, ttl)?;
                 tokio::spawn(run_candidacy(candidacy, self.client.clone(), text("journal")));
             }
@@ -256,7 +256,7 @@ async fn run_candidacy(mut candidacy: Candidacy, client: Client, journal: String
             }
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::Closed => return,
-            Err(error) => failed("stand", &error),
+            Err(error) => failed("candidacy", &error),
         }
     }
 }

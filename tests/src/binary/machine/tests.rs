@@ -150,7 +150,7 @@ fn a_python_that_has_no_pip_downloads_with_that_of_an_environment() {
 
 #[test]
 fn a_built_or_downloaded_binary_is_cached() {
-    for (sandbox, brings, origin) in [
+    for (sandbox, installer, origin) in [
         (Sandbox::empty().go("3.7.3"), "go build", Origin::Go),
         (Sandbox::empty().python("3.5.1"), "python3 -m pip --quiet", Origin::Wheel),
     ] {
@@ -162,7 +162,7 @@ fn a_built_or_downloaded_binary_is_cached() {
         });
         fs::remove_dir_all(sandbox.at("bin")).expect("removed");
         assert_eq!(sandbox.found().1, origin);
-        assert_eq!(sandbox.runs(brings), 1);
+        assert_eq!(sandbox.runs(installer), 1);
         // Only the binary and the lock file remain.
         assert_eq!(fs::read_dir(sandbox.at("kept")).expect("a directory").count(), 2);
     }

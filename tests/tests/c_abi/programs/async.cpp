@@ -112,7 +112,7 @@ static void throw_in_handler(etcd::Client &client, const char *what)
 /// checks. The lock that the handler was given is released.
 static void throws(etcd::Client &client)
 {
-    throw_in_handler(client, "thrown unheard");
+    throw_in_handler(client, "thrown unlogged");
     Counter logged, thrown;
     {
         const auto errors_alone = etcd::subscribe_log(etcd::LogLevel::error, [&](const etcd::LogRecord &record) {
@@ -131,7 +131,7 @@ static void throws(etcd::Client &client)
         thrown.until(1);
     }
     CHECK(logged.count() == 2 && thrown.count() == 1);
-    throw_in_handler(client, "thrown unheard again");
+    throw_in_handler(client, "thrown unlogged again");
 }
 
 /// Dispatches until the handlers have counted `ended` up to a number.

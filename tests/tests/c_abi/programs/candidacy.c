@@ -11,7 +11,7 @@ static void on_state(void *user_data, int32_t state, uint64_t place, int64_t tok
     record_call(user_data, state, token != 0 ? token : (int64_t)place, NULL, NULL);
 }
 
-static gocore_etcd_candidacy *stand(gocore_etcd_client *client, const char *key, struct record *record)
+static gocore_etcd_candidacy *start_candidacy(gocore_etcd_client *client, const char *key, struct record *record)
 {
     gocore_etcd_candidacy *candidacy;
     record_init(record);
@@ -29,15 +29,15 @@ static void until_second(const gocore_etcd_candidacy *candidacy)
 
 static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
 {
-    gocore_etcd_candidacy *first = stand(client, "/c/stand/", &one), *second;
+    gocore_etcd_candidacy *first = start_candidacy(client, "/c/candidacy/", &one), *second;
     gocore_etcd_leadership *leadership, *again;
     int64_t token = until_state(&one, GOCORE_ETCD_CANDIDACY_LEADING).number;
     int lost;
 
-    CHECK(strcmp(gocore_etcd_candidacy_key(first), "/go-core/elections/c/stand") == 0);
+    CHECK(strcmp(gocore_etcd_candidacy_key(first), "/go-core/elections/c/candidacy") == 0);
     CHECK(gocore_etcd_candidacy_state(first) == GOCORE_ETCD_CANDIDACY_LEADING && gocore_etcd_candidacy_is_leader(first));
     CHECK(gocore_etcd_candidacy_token(first) == token && gocore_etcd_candidacy_place(first) == 0);
-    second = stand(client, "c/stand", &two);
+    second = start_candidacy(client, "c/candidacy", &two);
     until_second(second);
 
     /* Each call returns its own handle of the leadership. Freeing one does not end the leadership. */
@@ -47,7 +47,7 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     CHECK(gocore_etcd_leadership_is_leader(leadership) && gocore_etcd_leadership_token(leadership) == token);
 
     /* When its key is deleted, the candidate queues again, behind the other one. */
-    depose(client, QUEUE("c/stand"));
+    delete_leader_key(client, QUEUE("c/candidacy"));
     CHECK(until_state(&two, GOCORE_ETCD_CANDIDACY_LEADING).number > token);
     until_second(first);
     until_state(&one, GOCORE_ETCD_CANDIDACY_WAITING);
@@ -71,7 +71,7 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     usleep(100000);
     CHECK(gocore_etcd_leadership_is_leader(leadership));
     gocore_etcd_leadership_free(leadership);
-    until_keys_below(client, QUEUE("c/stand"), 0);
+    until_keys_below(client, QUEUE("c/candidacy"), 0);
 }
 
 static int let_go;
@@ -115,7 +115,7 @@ static void slow(gocore_etcd_client *client)
 static void closed(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
-    gocore_etcd_candidacy *candidacy = stand(client, "c/closed", &one), *late;
+    gocore_etcd_candidacy *candidacy = start_candidacy(client, "c/closed", &one), *late;
     until_state(&one, GOCORE_ETCD_CANDIDACY_LEADING);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(one.freed == 1 && !gocore_etcd_candidacy_is_leader(candidacy) && keys_below(other, QUEUE("c/closed")) == 0);

@@ -161,7 +161,7 @@ static void updated(void)
 }
 
 /* A file with an overlay in etcd. Changes of both are validated on another thread and reported. */
-static void followed(gocore_etcd_client *client)
+static void watched(gocore_etcd_client *client)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
@@ -346,7 +346,7 @@ int main(int argc, char **argv)
     without_blocking();
     freed_inside_a_callback();
     client = connect_to(argv);
-    followed(client);
+    watched(client);
     closed(argv);
     dispatched(argv, client);
     close_and_free(client);

@@ -72,14 +72,14 @@ static void read_and_written()
     CHECK(thrown_by([&] { return etcd::ConfigManager::create(wrong); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     wrong.defaults = std::string("{}\0", 3);
     CHECK(thrown_by([&] { return etcd::ConfigManager::create(wrong); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    // It must not become the file.
+    // It must not fall back to the file.
     const etcd::ConfigSource empty;
     wrong = settings_of(directory);
     wrong.source = &empty;
     CHECK(thrown_by([&] { return etcd::ConfigManager::create(wrong); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void followed(etcd::Client &client)
+static void watched(etcd::Client &client)
 {
     const Directory directory;
     Received<std::string> old_one, new_one, problem;
@@ -146,26 +146,26 @@ static void updated()
     CHECK(manager.get() == R"({"host":"b","port":80})");
 }
 
-static std::string sold_out(std::string_view) { throw std::out_of_range("no seat is left"); }
+static std::string throwing_update(std::string_view) { throw std::out_of_range("the update failed"); }
 
 static void an_update_fails_with_its_function()
 {
     const Directory directory;
     const auto manager = etcd::ConfigManager::create(settings_of(directory));
-    const auto is_sold_out = [](const etcd::Error &error) {
+    const auto is_update_error = [](const etcd::Error &error) {
         return error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT &&
-               std::string_view(error.what()).find("no seat is left") != std::string_view::npos;
+               std::string_view(error.what()).find("the update failed") != std::string_view::npos;
     };
     try {
-        manager.update(sold_out);
+        manager.update(throwing_update);
         CHECK(false);
     } catch (const std::out_of_range &) {
     }
     etcd::Error error;
-    CHECK(!manager.update(sold_out, error) && is_sold_out(error));
+    CHECK(!manager.update(throwing_update, error) && is_update_error(error));
     Received<etcd::Error> results;
-    manager.update_async(sold_out, 0s, [&](const etcd::Error &result) { results.add(result); });
-    CHECK(is_sold_out(results.nth(0)));
+    manager.update_async(throwing_update, 0s, [&](const etcd::Error &result) { results.add(result); });
+    CHECK(is_update_error(results.nth(0)));
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
     CHECK(!manager.update(with_nul, error) && manager.get() == R"({"host":"a","port":80})");
 }
@@ -197,11 +197,11 @@ static void without_blocking()
 static void destroyed_while_it_validates()
 {
     const Directory directory;
-    Counter asked, returned;
+    Counter validations, returned;
     auto settings = settings_of(directory);
     settings.validate = [&](std::string_view) -> std::string {
-        asked.add();
-        if (asked.count() == 2) {
+        validations.add();
+        if (validations.count() == 2) {
             std::this_thread::sleep_for(100ms);
             returned.add();
         }
@@ -211,7 +211,7 @@ static void destroyed_while_it_validates()
         auto manager = etcd::ConfigManager::create(settings);
         manager.start_watch();
         directory.write("port: 81\n");
-        asked.until(2);
+        validations.until(2);
     }
     CHECK(returned.count() == 1);
 }
@@ -253,7 +253,7 @@ int main(int argc, char **argv)
     destroyed_while_it_validates();
     destroyed_before_it_validates(argv);
     auto client = etcd::Client::connect(config_of(argv));
-    followed(client);
+    watched(client);
     client.close();
     return 0;
 }

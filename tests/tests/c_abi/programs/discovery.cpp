@@ -39,11 +39,11 @@ static void found(etcd::Client &client)
     client.kv().remove("/go-core/services/cpp/shop/broken");
 }
 
-static void followed(etcd::Client &client)
+static void watched(etcd::Client &client)
 {
     Received<etcd::ServiceEvent> events;
     Received<size_t> counts;
-    const auto view = client.service_view("cpp/followed");
+    const auto view = client.service_view("cpp/watched");
     view.wait_synced();
     CHECK(!view.pick() && view.instances().empty() && view.revision() > 0);
     etcd::Error error;
@@ -52,10 +52,10 @@ static void followed(etcd::Client &client)
         CHECK(!problem);
         counts.add(instances.size());
     });
-    const auto watch = client.watch_service("cpp/followed", [&](const etcd::ServiceEvent &event) { events.add(event); });
+    const auto watch = client.watch_service("cpp/watched", [&](const etcd::ServiceEvent &event) { events.add(event); });
     CHECK(counts.nth(0) == 0);
 
-    auto one = client.register_service({"cpp/followed", "one", "10.0.0.5:80"});
+    auto one = client.register_service({"cpp/watched", "one", "10.0.0.5:80"});
     CHECK(events.nth(0).kind == etcd::ServiceEventKind::added && events.nth(0).info == one.info());
     view.wait_synced(1, 20s);
     CHECK(view.pick()->id == "one" && view.age() == 0s && counts.nth(1) == 1);
@@ -123,7 +123,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
     found(client);
-    followed(client);
+    watched(client);
     picked(client);
     client.close();
     return 0;

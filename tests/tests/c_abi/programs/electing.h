@@ -18,7 +18,7 @@ static inline gocore_etcd_leadership *campaign(gocore_etcd_client *client, const
 }
 
 /* Deletes the leader's key, as an operator might. */
-static inline void depose(gocore_etcd_client *client, const char *queue)
+static inline void delete_leader_key(gocore_etcd_client *client, const char *queue)
 {
     gocore_etcd_range_options oldest = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;

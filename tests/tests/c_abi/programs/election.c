@@ -149,7 +149,7 @@ static void led_and_lost(gocore_etcd_client *client)
 
     EXPECT(OK, gocore_etcd_leadership_on_lost(leadership, on_lost, &record, on_free, &subscription, &err));
     NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_leadership_wait_lost(leadership, 50, NULL, &err));
-    depose(client, QUEUE("c/lead"));
+    delete_leader_key(client, QUEUE("c/lead"));
     EXPECT(OK, gocore_etcd_leadership_wait_lost(leadership, 20000, NULL, &err));
     CHECK(gocore_etcd_leadership_loss_reason(leadership) == GOCORE_ETCD_LOSS_DELETED);
     CHECK(until_freed(&record) == 1);
@@ -166,7 +166,7 @@ static void led_and_lost(gocore_etcd_client *client)
 }
 
 /* While etcd is unavailable, an observation is not current. */
-static void observed_from_afar(void)
+static void observed_by_a_non_candidate(void)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     const char *endpoint = unreachable_endpoint("");
@@ -192,7 +192,7 @@ int main(int argc, char **argv)
     observed(client);
     seen_from_a_leadership(client);
     led_and_lost(client);
-    observed_from_afar();
+    observed_by_a_non_candidate();
     close_and_free(client);
     return 0;
 }

@@ -17,7 +17,7 @@ template <typename T> constexpr bool moves_only()
 static_assert(moves_only<etcd::Leadership>() && moves_only<etcd::Candidacy>());
 static_assert(std::is_nothrow_copy_constructible_v<etcd::Leader> && std::is_nothrow_move_assignable_v<etcd::Leader>);
 
-static void depose(etcd::Client &client, std::string_view key)
+static void delete_leader_key(etcd::Client &client, std::string_view key)
 {
     // The library watches the leader's own key only after 20 ms of leadership.
     std::this_thread::sleep_for(300ms);
@@ -101,7 +101,7 @@ static void losing(etcd::Client &client)
     auto leadership = client.campaign("cpp/lose", "loses");
     Counter lost;
     const auto subscription = leadership.on_lost([&] { lost.add(); });
-    depose(client, leadership.key());
+    delete_leader_key(client, leadership.key());
     CHECK(leadership.wait_lost(20s));
     lost.until(1);
     Counter called;
@@ -128,12 +128,12 @@ static void standing(etcd::Client &client)
         CHECK(!problem && (state.token != 0) == (state.standing == Standing::leading));
         (state.standing == Standing::leading ? leading : others).add();
     };
-    auto candidacy = client.candidacy("cpp/stand", "stands", {}, handler);
+    auto candidacy = client.candidacy("cpp/cand", "stands", {}, handler);
     leading.until(1);
     CHECK(candidacy.is_leader() && candidacy.standing() == Standing::leading && candidacy.place() == 0);
     auto leadership = candidacy.leadership();
     CHECK(leadership && leadership->token() == candidacy.token() && leadership->key() == candidacy.key());
-    depose(client, candidacy.key());
+    delete_leader_key(client, candidacy.key());
     leading.until(2);
     CHECK(!leadership->is_leader());
     candidacy.resign();
@@ -144,7 +144,7 @@ static void standing(etcd::Client &client)
     Counter began;
     std::optional<etcd::Leadership> kept;
     {
-        const auto slow = client.candidacy("cpp/stand", "slow", {}, [&](const etcd::CandidacyState &state, etcd::Error) {
+        const auto slow = client.candidacy("cpp/cand", "slow", {}, [&](const etcd::CandidacyState &state, etcd::Error) {
             if (state.standing != Standing::leading)
                 return;
             began.add();
@@ -167,7 +167,7 @@ static void standing(etcd::Client &client)
     const auto own = std::make_shared<Own>();
     {
         const std::lock_guard<std::mutex> held(own->made);
-        own->candidacy = client.candidacy("cpp/stand", "own", {}, [own](const etcd::CandidacyState &, const etcd::Error &) {
+        own->candidacy = client.candidacy("cpp/cand", "own", {}, [own](const etcd::CandidacyState &, const etcd::Error &) {
             // A copy, because the handler and what it has captured are destroyed with the candidacy.
             const auto mine = own;
             const std::lock_guard<std::mutex> until_made(mine->made);
@@ -204,7 +204,7 @@ static void working(etcd::Client &client)
             stopped.add();
         });
         started.until(1);
-        depose(client, "/go-core/elections/cpp/work");
+        delete_leader_key(client, "/go-core/elections/cpp/work");
         started.until(2);
     }
     CHECK(stopped.count() == 2 && inside == 0 && held.use_count() == 1);

@@ -110,7 +110,7 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
 
     /* When the leadership is lost, the work is stopped. Until it has returned, the run does not campaign. */
     SET(work.ignores_stop, 1);
-    depose(client, QUEUE("c/work"));
+    delete_leader_key(client, QUEUE("c/work"));
     until(&work.stopped, 1);
     other = campaign(client, "c/work", "other");
     usleep(200000);

@@ -121,17 +121,17 @@ static void subscriptions_wait(etcd::Client &client)
 /// If a handler of the log throws, it still gets the next record.
 static void the_log(char **argv)
 {
-    Counter heard;
+    Counter received;
     const auto subscription = etcd::subscribe_log(etcd::LogLevel::info, [&](const etcd::LogRecord &record) {
         CHECK(record.level <= etcd::LogLevel::info && record.target.substr(0, 11) == "gocore_etcd");
         if (record.message.substr(0, 9) == "connected")
-            heard.add();
+            received.add();
         throw 7;
     });
     etcd::Client::connect(config_of(argv)).close();
-    heard.until(1);
+    received.until(1);
     etcd::Client::connect(config_of(argv)).close();
-    heard.until(2);
+    received.until(2);
 }
 
 static void cancelling(etcd::Client &client)

@@ -8,7 +8,7 @@
 #include <vector>
 
 /// Applies the updates of a watch to a copy of the keys, and keeps the updates.
-class Picture {
+class Replica {
 public:
     void operator()(const etcd::WatchUpdate &update)
     {
@@ -50,17 +50,17 @@ static std::vector<etcd::WatchUpdate> reported(char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
     auto kv = client.kv();
-    Picture picture;
+    Replica replica;
     kv.put("/pp/a", "one");
     const auto subscription = kv.watch(etcd::Range::prefix("/pp/"), [&](const etcd::WatchUpdate &update) {
-        picture(update);
+        replica(update);
         throw std::runtime_error("what a handler throws goes no further, and the watch goes on");
     });
-    picture.until(1);
+    replica.until(1);
     const auto put = kv.put("/pp/b", "two");
     kv.remove("/pp/a");
-    const auto updates = picture.until(3);
-    CHECK((picture.keys() == std::map<std::string, std::string>{{"/pp/b", "two"}}));
+    const auto updates = replica.until(3);
+    CHECK((replica.keys() == std::map<std::string, std::string>{{"/pp/b", "two"}}));
     CHECK(updates[1].revision() == put && updates[1].entry(0).version == 1 && !updates[1].coalesced());
     CHECK(thrown_by([&] { return kv.watch("", [](const etcd::WatchUpdate &) {}); }) ==
           GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
@@ -90,9 +90,9 @@ static void from_a_revision(etcd::Client &client)
     etcd::WatchOptions options;
     options.start_revision = first + 1;
     options.prev_kv = true;
-    Picture picture;
-    const auto subscription = kv.watch("/pp/from", options, [&](const etcd::WatchUpdate &update) { picture(update); });
-    const auto update = picture.until(1).front();
+    Replica replica;
+    const auto subscription = kv.watch("/pp/from", options, [&](const etcd::WatchUpdate &update) { replica(update); });
+    const auto update = replica.until(1).front();
     CHECK(update.kind() == etcd::UpdateKind::changes && update.value(0) == "two" && update.prev_kv(0)->value == "one");
     CHECK(!update.prev_kv(1));
 }

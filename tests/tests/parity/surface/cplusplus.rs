@@ -54,9 +54,9 @@ fn class_of(line: &str) -> Option<(String, bool)> {
     if let (Some(template), Some(rest)) = (template, rest) {
         let parameters = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> "));
         let is_class = template.is_empty() || parameters.is_some();
-        let heir = parameters.filter(|parameters| !parameters.contains(',')).map(str::to_owned);
+        let derived_class = parameters.filter(|parameters| !parameters.contains(',')).map(str::to_owned);
         let own = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
-        return is_class.then(|| (heir.unwrap_or(own), false));
+        return is_class.then(|| (derived_class.unwrap_or(own), false));
     }
     let name = head.strip_prefix("struct ")?.split([' ', ':']).next()?;
     Some((name.to_owned(), true))

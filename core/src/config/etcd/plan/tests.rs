@@ -74,16 +74,16 @@ impl Store {
     fn holds(&self, compare: &wire::Compare) -> bool {
         assert_eq!(compare.target, CompareTarget::Mod as i32);
         let Some(Compared::ModRevision(revision)) = compare.with else { panic!("{compare:?}") };
-        let judge = |found: i64| match compare.result {
+        let evaluate = |found: i64| match compare.result {
             result if result == CompareResult::Less as i32 => found < revision,
             result if result == CompareResult::Equal as i32 => found == revision,
             _ => panic!("{compare:?}"),
         };
         if compare.range_end.is_empty() {
-            return judge(self.keys.get(&compare.key).map_or(0, |(_, revision)| *revision));
+            return evaluate(self.keys.get(&compare.key).map_or(0, |(_, revision)| *revision));
         }
         let mut range = self.keys.range(compare.key.clone()..compare.range_end.clone()).peekable();
-        if range.peek().is_none() { judge(0) } else { range.all(|(_, (_, revision))| judge(*revision)) }
+        if range.peek().is_none() { evaluate(0) } else { range.all(|(_, (_, revision))| evaluate(*revision)) }
     }
 
     fn stored(&self) -> Stored {
