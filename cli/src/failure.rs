@@ -4,6 +4,7 @@ use std::io::Write;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
 
+use clap::error::ContextValue;
 use gocore_etcd_core::{Error, ErrorKind};
 
 use crate::escape::escape;
@@ -82,7 +83,15 @@ pub(crate) fn of_usage(error: &clap::Error) -> ExitCode {
         let printed = error.print();
         return if printed.is_ok() { ExitCode::SUCCESS } else { OTHER.into() };
     }
-    let text = error.render().to_string();
+    let mut text = error.render().to_string();
+    // clap repeats a wrong argument, which may be a URL with a password or a token.
+    for (_, value) in error.context() {
+        if let ContextValue::String(value) = value
+            && (value.contains("://") || value.contains(['@', '?']))
+        {
+            text = text.replace(&format!("'{value}'"), "'***'");
+        }
+    }
     if error.kind() == clap::error::ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         return Failure::new(USAGE, "a command is missing; `gocore-etcd --help` lists them").report();
     }

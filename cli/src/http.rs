@@ -1,7 +1,5 @@
 //! Short HTTP requests, for health checks.
 
-use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -9,37 +7,13 @@ use http::header::{AUTHORIZATION, HOST};
 use http::{Request, Response, Uri};
 use http_body_util::Empty;
 use hyper_util::rt::TokioIo;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::pki_types::ServerName;
 
 /// How long [`get`] waits for a response.
 const TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The certificates that a server must be signed by.
-pub(crate) struct Tls(TlsConnector);
-
-impl Tls {
-    /// Trusts the certificates in the file `ca`, or else those of the system.
-    pub(crate) fn new(ca: Option<&Path>) -> Result<Self, String> {
-        let certificates = match ca {
-            Some(file) => CertificateDer::pem_file_iter(file)
-                .and_then(Iterator::collect)
-                .map_err(|error| format!("{}: {error}", file.display()))?,
-            None => rustls_native_certs::load_native_certs().certs,
-        };
-        let mut roots = RootCertStore::empty();
-        if roots.add_parsable_certificates(certificates).0 == 0 {
-            return Err("no CA certificate was found".to_owned());
-        }
-        let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let config = config.with_safe_default_protocol_versions().map_err(describe)?;
-        Ok(Self(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into()))
-    }
-}
 
 /// [`request`] without TLS, and with a timeout.
 pub(crate) async fn get(uri: Uri) -> Result<Response<()>, String> {
@@ -58,9 +32,9 @@ pub(crate) async fn connect(uri: &Uri) -> Result<TcpStream, String> {
 ///
 /// # Errors
 /// Why there was no response.
-pub(crate) async fn request(uri: &Uri, tls: Option<&Tls>) -> Result<Response<()>, String> {
+pub(crate) async fn request(uri: &Uri, tls: Option<&TlsConnector>) -> Result<Response<()>, String> {
     let stream = connect(uri).await?;
-    let Some(Tls(connector)) = tls else { return exchange(stream, uri).await };
+    let Some(connector) = tls else { return exchange(stream, uri).await };
     let name = ServerName::try_from(host(uri).to_owned()).map_err(describe)?;
     exchange(connector.connect(name, stream).await.map_err(describe)?, uri).await
 }

@@ -73,6 +73,9 @@ pub mod election;
 mod error;
 #[doc(hidden)]
 pub mod held;
+#[cfg(feature = "tls")]
+#[doc(hidden)]
+pub mod https;
 mod keyspace;
 pub mod kv;
 mod kv_client;

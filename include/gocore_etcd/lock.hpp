@@ -38,7 +38,8 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit Lock(gocore_etcd_lock *handle) noexcept : Losable(handle) {}
 
-    /// The full key in etcd, for Kv; lives as long as the lock. Client::lock takes the key below the prefix.
+    /// The full key of the lock. It is not stored itself: the keys of the contenders are below it. Lives as long as the
+    /// lock. Client::lock takes the key below the client's prefix.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_lock_key(handle_.get())); }
     /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
     /// backup. Holders of a shared lock have different tokens, in order of arrival, and all of them are valid.

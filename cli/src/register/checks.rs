@@ -8,17 +8,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Error, ErrorKind, HealthCheck};
+use gocore_etcd_core::{Error, ErrorKind, HealthCheck, https};
 use http::Uri;
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio_rustls::TlsConnector;
 use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
 use crate::failure::Outcome;
 use crate::guardian::descendants_of;
-use crate::http::{self as web, Tls};
+use crate::http as web;
 use crate::settings::duration;
 use crate::stderr::Stderr;
 
@@ -53,6 +54,12 @@ pub(super) struct Checks {
 
 fn url(text: &str) -> Result<Uri, String> {
     let uri: Uri = text.parse().map_err(|error| format!("{error}"))?;
+    // `Uri` takes an invalid port for none, and drops everything after `#`.
+    let after_host = uri.authority().and_then(|all| all.as_str().rsplit(['@', ']']).next()).unwrap_or_default();
+    let has_invalid_port = after_host.contains(':') && uri.port_u16().is_none();
+    if has_invalid_port || text.split_once('#').is_some_and(|(_, dropped)| dropped.contains('@')) {
+        return Err("the port must be a number up to 65535, and / ? # in a password must be %2F %3F %23".to_owned());
+    }
     match (uri.scheme_str(), uri.host(), uri.port_u16()) {
         (Some("http" | "https"), Some(_), _) | (Some("tcp"), Some(_), Some(_)) => Ok(uri),
         _ => Err("only http://host:port/path, https://host:port/path and tcp://host:port can be checked".to_owned()),
@@ -72,9 +79,11 @@ impl Checks {
             return Ok(None);
         }
         let uses_tls = uri.as_ref().is_some_and(|uri| uri.scheme_str() == Some("https"));
-        let refused =
-            |why| Error::new(ErrorKind::InvalidArgument, "register").with_detail(format!("--check-cacert: {why}"));
-        let tls = uses_tls.then(|| Tls::new(self.check_cacert.as_deref())).transpose().map_err(refused)?;
+        let refused = |why: String| {
+            let why = why.strip_prefix("tls.ca: ").unwrap_or(&why);
+            Error::new(ErrorKind::InvalidArgument, "register").with_detail(format!("--check-cacert: {why}"))
+        };
+        let tls = uses_tls.then(|| https::connector(self.check_cacert.as_deref())).transpose().map_err(refused)?;
         let targets = Arc::new((uri, tls, command));
         let check = HealthCheck::new(move || {
             let targets = targets.clone();
@@ -95,7 +104,7 @@ impl Checks {
     }
 }
 
-async fn check_url(uri: &Uri, tls: Option<&Tls>) -> Result<(), String> {
+async fn check_url(uri: &Uri, tls: Option<&TlsConnector>) -> Result<(), String> {
     let failed = |why| format!("failed: {why}");
     if uri.scheme_str() == Some("tcp") {
         return web::connect(uri).await.map(drop).map_err(failed);

@@ -138,6 +138,32 @@ async fn an_https_check_verifies_the_server() {
 }
 
 #[tokio::test]
+async fn an_https_check_accepts_a_self_signed_certificate_that_is_given_as_the_ca() {
+    let (shell, pki) = (Shell::open().await, gocore_etcd_tests::Pki::new());
+    let checked = gocore_etcd_tests::Server::start(gocore_etcd_tests::ServerOptions::new().tls_self_signed(&pki)).await;
+    let (url, ca) = (format!("{}/version", checked.endpoint()), pki.self_signed.cert_file.to_str().unwrap());
+    let check = ["--check", &url, "--check-cacert", ca, "--check-timeout", "1m"];
+    let _job =
+        shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
+    until_registered(&shell, 1).await;
+}
+
+#[tokio::test]
+async fn an_invalid_check_url_is_refused_without_its_secrets() {
+    let shell = Shell::open().await;
+    let ports = ["http://h.invalid:80800/", "http://h.invalid:808o", "https://h.invalid:/", "http://[::1]:x/"];
+    let secrets =
+        ["http://u.invalid:s3cret#x@h/", "http://u.invalid:1#s3cret@h", "redis://:s3cret@h", "h:1/?token=s3cret"];
+    for url in ports.iter().chain(&secrets) {
+        let refused = shell.run(&["register", "api", "one", "10.0.0.1:80", "--check", url, "--", "true"]).await;
+        assert!(
+            refused.code == 64 && refused.err.contains("--check") && !refused.err.contains("s3cret"),
+            "{refused:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn an_empty_check_command_is_refused() {
     let arguments = ["register", "api", "one", "10.0.0.1:80", "--check-command", " ", "--", "true"];
     let refused = Shell::open().await.run(&arguments).await;

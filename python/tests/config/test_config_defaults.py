@@ -324,3 +324,22 @@ def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_log
         settings.update(lambda newest: newest.links.update(b=newest.links["a"]))
     settings.update(lambda newest: newest.links.clear())
     until(lambda: "a removed value stays" in caplog.text)
+
+
+def test_a_url_with_a_password_is_a_secret_under_any_key(manager, place):
+    place.write("links: {}")
+    settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@host/"}}})
+    with pytest.raises(InvalidArgumentError, match="would store the mirror"):
+        settings.update(lambda newest: newest.links["a"].update(mirror=newest.links["a"]["url"]))
+
+
+class OptionalLabels(pydantic.BaseModel):
+    labels: dict[str, str] | None = None
+
+
+def test_none_for_an_overridden_map_is_logged(manager, place, caplog, until):
+    place.write("labels: {b: x}")
+    settings = manager(OptionalLabels, overrides={"labels": {"a": "x"}})
+    settings.read()
+    settings.write(OptionalLabels())
+    until(lambda: "a removed value stays" in caplog.text)

@@ -159,7 +159,7 @@ def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     command += ["--worker-class", "gevent", "--log-level", "error"]
     server = start("gunicorn.conf.py", block("recipes.md", "gunicorn"), *command)
     until(lambda: server.poll() is not None or get(port, "/hold") == 200, "the start")
-    assert [instance.id for instance in until(lambda: etcd_client.discover("web"))] == ["web-1"]
+    assert [instance.id for instance in until(lambda: etcd_client.discover("web"))] == [f"web-1-{server.pid}"]
     finish_request = ask_slowly()
     server.send_signal(signal.SIGTERM)
     until(lambda: not etcd_client.discover("web"))

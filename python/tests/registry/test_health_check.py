@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -78,6 +79,16 @@ def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, oth
         with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
             assert (registration.state, other.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
     assert seen == [[], []]
+
+
+@each_api
+def test_the_command_of_a_failed_subprocess_is_not_logged(client, caplog, until):
+    def check():
+        subprocess.run(["/bin/sh", "-c", "exit 3", "-ps3cret"], check=True)
+
+    with client.register(INSTANCE, check=check, check_interval=3600, timeout=60):
+        until(lambda: "Command '***' returned non-zero exit status 3" in caplog.text)
+    assert "s3cret" not in caplog.text
 
 
 def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):

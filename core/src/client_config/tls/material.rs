@@ -143,6 +143,12 @@ impl TlsConfig {
         (problems.len() == before).then_some(TlsMaterial { renewable, server_name })
     }
 
+    /// A connector for the present content of the files, which are not read again.
+    pub(crate) fn read_connector(&self) -> Result<TlsConnector, String> {
+        let mut problems = Vec::new();
+        self.connector(self.read(&mut problems), &mut problems).ok_or_else(|| problems.join("; "))
+    }
+
     /// The same settings with absolute paths, because the files are read again later.
     fn with_absolute_paths(&self) -> Self {
         let with_absolute_paths = |pem: &Option<Pem>| pem.as_ref().map(Pem::with_absolute_paths);

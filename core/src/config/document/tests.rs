@@ -104,3 +104,9 @@ fn yaml_is_read_as_in_a_file_and_round_trips() {
         assert!(error.to_string().contains(place) && !error.to_string().contains("secret"), "{error}");
     }
 }
+
+#[test]
+fn a_number_with_a_tag_is_written_as_in_a_copy_of_its_document() {
+    let document = Document::from_yaml("a: !!float 1\nb: !!int '5'\nc: !!int 010\n").unwrap();
+    assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap().written(), document.written());
+}

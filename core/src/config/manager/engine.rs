@@ -20,6 +20,7 @@ use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::{Edit, blind_leaf_edits, find, leaf_edits, own, without};
 use crate::config::flatten::check;
+use crate::config::value::{Map, Value};
 use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
@@ -218,8 +219,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
         let (changes, stored) = (difference(&given.document, wanted), self.0.layers().base().values());
         let secrets = self.0.former_values().check_secrets(settings, &given.document, &changes, &upper, &stored);
-        let removes =
-            |change: &Change| change.value.as_ref().is_none_or(|it| it.as_map().is_some_and(|map| map.is_empty()));
+        let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
+        let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
         for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
             tracing::warn!(
                 name = settings.name,

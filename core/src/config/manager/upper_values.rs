@@ -79,7 +79,7 @@ impl FormerValues {
         Err(Error::new(ErrorKind::Conflict, WRITE).with_detail(why))
     }
 
-    /// Refuses a write that stores a secret under its own key, as a copy of its section does. The secrets are those among
+    /// Refuses a write that stores a secret, as a copy of its section does. The secrets are those among
     /// the former values, in `upper` and in the unsaved defaults, except those that the base has `stored` already.
     pub(super) fn check_secrets(
         &self,
@@ -130,15 +130,21 @@ impl Scalar {
         let is_plural = |key: &str| fold(key).strip_suffix('s').is_some_and(is_singular);
         // `max_tokens` is a number.
         let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
-        let has_user = self.text.split_once('@').is_some_and(|(user, _)| user.contains(':'));
-        let has_password = ["password=", "pwd="].iter().any(|name| self.text.to_ascii_lowercase().contains(name));
-        is_singular(&fold(&self.key)) || is_among_secrets || has_user || has_password
+        is_singular(&fold(&self.key)) || is_among_secrets || self.contains_password()
     }
 
-    /// Whether this is the secret under the same key, or a URL that starts with it.
+    /// Whether the string has the form of a URL or connection string with a password.
+    fn contains_password(&self) -> bool {
+        let has_user = self.text.split_once('@').is_some_and(|(user, _)| user.contains(':'));
+        has_user || ["password=", "pwd="].iter().any(|name| self.text.to_ascii_lowercase().contains(name))
+    }
+
+    /// Whether this is the secret, or a URL that starts with it. A plain password counts only under the same key,
+    /// because it may equal an ordinary value, such as the user's name.
     fn repeats(&self, secret: &Self) -> bool {
-        let rest = self.text.strip_prefix(&secret.text).filter(|_| fold(&self.key) == fold(&secret.key));
-        rest.is_some_and(|rest| rest.is_empty() || secret.text.contains("://"))
+        let is_repeated = |rest: &str| rest.is_empty() || secret.text.contains("://");
+        self.text.strip_prefix(&secret.text).is_some_and(is_repeated)
+            && (secret.contains_password() || fold(&self.key) == fold(&secret.key))
     }
 }
 

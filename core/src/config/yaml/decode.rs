@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::YamlError;
 use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::resolve;
+use super::write::write_leaf;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::value::Value;
 use crate::config::written::{Entries, Written};
@@ -109,10 +110,15 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    /// The text of a null, boolean or number without quotes and tag.
+    /// The text of a null, boolean or number without quotes and tag. `!!float 1` gets `1.0`, which a copy of it has.
     fn written(&self, node: &Node, value: &Value) -> Option<String> {
         let text = self.tree.text.get(node.start..node.end)?.trim();
-        (!matches!(value, Value::Text(_)) && resolve::plain(text) == *value).then(|| text.to_owned())
+        match value {
+            Value::Text(_) => None,
+            _ if resolve::plain(text) == *value => Some(text.to_owned()),
+            Value::Null => None,
+            _ => Some(write_leaf(value)),
+        }
     }
 
     fn below_alias<T>(

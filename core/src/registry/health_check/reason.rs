@@ -10,12 +10,23 @@ const SECRET_NAMES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token",
 
 /// The reason without credentials, in one line of limited length.
 pub(super) fn for_log(reason: &str) -> String {
-    let words: Vec<String> = reason.split_whitespace().take(MAX_CHARS).map(without_url_secrets).collect();
+    let mut words: Vec<String> = reason.split_whitespace().take(MAX_CHARS).map(without_url_secrets).collect();
+    // `--password x` in a command line.
+    for at in 1..words.len() {
+        if words[at - 1].starts_with("--") && is_secret_name(&words[at - 1]) {
+            HIDDEN.clone_into(&mut words[at]);
+        }
+    }
     let line = without_secret_values(&words.join(" ")).replace(char::is_control, "?");
     match line.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line,
     }
+}
+
+fn is_secret_name(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    SECRET_NAMES.iter().any(|secret| name.ends_with(secret))
 }
 
 /// Hides the user information and the query, if the word contains a URL.
@@ -36,10 +47,10 @@ fn without_secret_values(line: &str) -> String {
     const QUOTES: [char; 2] = ['"', '\''];
     let (mut shown, mut rest) = (String::new(), line);
     while let Some(at) = rest.find(['=', ':']) {
-        let name = rest[..at].trim_end().trim_end_matches(QUOTES).to_ascii_lowercase();
+        let name = rest[..at].trim_end().trim_end_matches(QUOTES);
         shown.push_str(&rest[..=at]);
         rest = &rest[at + 1..];
-        if !SECRET_NAMES.iter().any(|secret| name.ends_with(secret)) {
+        if !is_secret_name(name) {
             continue;
         }
         let value = rest.trim_start();

@@ -41,6 +41,7 @@ fn a_reason_has_no_credentials() {
         ("Server=db;Pwd=s3cret;Port=1", "Server=db;Pwd=***;Port=1"),
         ("{'api_key': 'a s3cret', 'é': 1}", "{'api_key': ***, 'é': 1}"),
         ("Authorization: Bearer s3cret was refused", "Authorization: Bearer *** was refused"),
+        ("ping --db-password s3cret --user app", "ping --db-password *** --user app"),
         ("token=\"s3cret", "token=***"),
         ("\u{1b}[31m", "?[31m"),
     ] {

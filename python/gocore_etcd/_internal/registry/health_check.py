@@ -83,4 +83,8 @@ def raised(error: Exception) -> str:
 
 
 def _described(error: Exception) -> str:
-    return f"{type(error).__name__}: {error}".encode(errors="replace").decode()
+    message = str(error)
+    # The exceptions of subprocess quote the command, whose arguments may be secrets.
+    if command := getattr(error, "cmd", None):
+        message = message.replace(f"'{command}'", "'***'")
+    return f"{type(error).__name__}: {message}".encode(errors="replace").decode()
