@@ -4554,7 +4554,7 @@ gocore_etcd_status gocore_etcd_discovery_view_with(gocore_etcd_client *client,
 gocore_etcd_instance_listing *gocore_etcd_service_view_instances(const gocore_etcd_service_view *view);
 
 /* Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
- * random instance, so that the clients of a fleet do not all canyway instance first.
+ * random instance, so that the clients of a fleet do not all call the same instance first.
  *
  * Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
  * Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.

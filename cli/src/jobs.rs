@@ -12,11 +12,11 @@ use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
 use crate::failure::{self, Failure, Outcome, print_message};
-use crate::guardian::{Options, Program};
 use crate::lock_and_lead::{Times, lock_lost, token_variable};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
 use crate::supervisor::{Supervisor, Verdict};
+use crate::watchdog::{Options, Program};
 
 /// Run a command unless another host has started it in this period
 #[derive(Args)]

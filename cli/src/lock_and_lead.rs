@@ -9,9 +9,9 @@ use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, Failure, Outcome, print_message};
-use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::{Supervisor, Verdict};
+use crate::watchdog::{Options, Program};
 
 /// After waiting for a lock has timed out, how long a read may take that checks whether etcd is available.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -49,7 +49,7 @@ impl Times {
         if self.wait_for_etcd { Connect::Wait(self.deadline(timeout)) } else { Connect::Now }
     }
 
-    /// The guardian's options.
+    /// The watchdog's options.
     pub(crate) fn options(&self, default: Duration) -> Outcome<Options> {
         let ttl = self.ttl(default);
         let grace = self.grace.unwrap_or(ttl / 3);

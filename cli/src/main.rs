@@ -4,7 +4,7 @@
 //! - `settings`: the connection, from flags and etcdctl's variables
 //! - `failure`: the exit codes, and error messages; `output`: tables and JSON; `stderr`: writes messages
 //! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
-//! - `guardian`: runs a command and terminates all its processes, also if this program is killed
+//! - `watchdog`: runs a command and terminates all its processes, also if this program is killed
 //! - the other modules: one command each
 
 mod check;
@@ -13,7 +13,6 @@ mod contenders;
 mod discover;
 mod escape;
 mod failure;
-mod guardian;
 mod http;
 #[cfg(target_os = "linux")]
 mod init;
@@ -29,6 +28,7 @@ mod staleness;
 mod stderr;
 mod supervisor;
 mod test_server;
+mod watchdog;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -110,25 +110,25 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
     init::fork_if_first()?;
     match command {
         Command::Lock(arguments) => {
-            let forked = guardian::Forked::new(arguments.options()?)?;
+            let forked = watchdog::Forked::new(arguments.options()?)?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Lead(arguments) => {
-            let forked = guardian::Forked::new(arguments.options()?)?;
+            let forked = watchdog::Forked::new(arguments.options()?)?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Once(arguments) => {
-            let forked = guardian::Forked::new(arguments.options()?)?;
+            let forked = watchdog::Forked::new(arguments.options()?)?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Register(arguments) => {
-            let forked = guardian::Forked::new(arguments.options())?;
+            let forked = watchdog::Forked::new(arguments.options())?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
@@ -181,7 +181,7 @@ fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitC
 fn guarded(
     settings: &Settings,
     connect: Connect,
-    forked: guardian::Forked,
+    forked: watchdog::Forked,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> Outcome<ExitCode>,
 ) -> Outcome<ExitCode> {
     // The thread inherits the mask, so signal handlers keep running on this one.

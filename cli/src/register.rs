@@ -10,9 +10,9 @@ use gocore_etcd_core::{Client, Descriptor, RegisterOptions, Registration, Regist
 
 use self::checks::Checks;
 use crate::failure::{Outcome, print_message};
-use crate::guardian::{Options, Program};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::Supervisor;
+use crate::watchdog::{Options, Program};
 
 mod checks;
 

@@ -18,10 +18,10 @@ use tokio::time::{Instant, sleep};
 
 use self::launch::{Membership, Port, Timing, find_program, variables};
 use crate::failure::{self, Failure, Outcome};
-use crate::guardian::{Forked, Guardian, Options, Program};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};
 use crate::supervisor::{Supervisor, Verdict};
+use crate::watchdog::{Forked, Options, Program, Watchdog};
 
 /// How long etcd may take to start on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -43,7 +43,7 @@ pub(crate) struct Arguments {
     command: Vec<OsString>,
 }
 
-/// Where the server runs, and the two guardians: of the server, and of the command.
+/// Where the server runs, and the two watchdogs: of the server, and of the command.
 pub(crate) struct Prepared {
     etcd: PathBuf,
     directory: PathBuf,
@@ -52,7 +52,7 @@ pub(crate) struct Prepared {
 }
 
 impl Arguments {
-    /// Finds etcd and forks the guardians.
+    /// Finds etcd and forks the watchdogs.
     pub(crate) fn prepare(self) -> Outcome<Prepared> {
         let etcd = find()?;
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
@@ -106,7 +106,7 @@ fn find() -> Outcome<PathBuf> {
 async fn start(
     etcd: &Path,
     directory: &Path,
-    server: &mut Guardian,
+    server: &mut Watchdog,
     signals: &mut Signals,
 ) -> Outcome<(String, Option<[Port; 2]>)> {
     let reserve = || Port::reserve().map_err(|error| failed(&format!("no free port: {error}")));
@@ -138,7 +138,7 @@ async fn start(
 
 /// Runs the command, and terminates it if the server exits.
 async fn with_command(
-    server: &mut Guardian,
+    server: &mut Watchdog,
     mut supervisor: Supervisor,
     command: Vec<OsString>,
     address: &str,
@@ -156,7 +156,7 @@ async fn with_command(
 }
 
 async fn until_input_is_closed(
-    server: &mut Guardian,
+    server: &mut Watchdog,
     address: &str,
     output: Output,
     signals: &mut Signals,

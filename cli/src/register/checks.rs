@@ -18,10 +18,10 @@ use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
 use crate::failure::Outcome;
-use crate::guardian::descendants_of;
 use crate::http as web;
 use crate::settings::duration;
 use crate::stderr::Stderr;
+use crate::watchdog::descendants_of;
 
 /// How soon a failed check is repeated, so that a service is found soon after its start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);

@@ -1,6 +1,6 @@
 //! Runs a command while something is held: a lock, a leadership, a registration.
 //!
-//! `state` decides, this file reports the events to it, and the [guardian](crate::guardian) signals the processes.
+//! `state` decides, this file reports the events to it, and the [watchdog](crate::watchdog) signals the processes.
 
 mod state;
 
@@ -14,26 +14,26 @@ use tokio::time::{sleep, timeout};
 pub(crate) use self::state::Verdict;
 use self::state::{Action, Event, State};
 use crate::failure::Outcome;
-use crate::guardian::{Forked, Guardian, Program, Progress};
 use crate::signals::{Signals, set_command_running};
+use crate::watchdog::{Forked, Program, Progress, Watchdog};
 
 /// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
-/// The guardian gets the deadline several times between two renewals, so that it never takes a renewed lock for an
+/// The watchdog gets the deadline several times between two renewals, so that it never takes a renewed lock for an
 /// overdue one.
 const UPDATES_PER_TTL: u32 = 12;
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Runs commands, one at a time, and receives the signals of this program.
 pub(crate) struct Supervisor {
-    guardian: Guardian,
+    watchdog: Watchdog,
     signals: Signals,
 }
 
 impl Supervisor {
     /// Must be called within the runtime.
     pub(crate) fn new(forked: Forked, signals: Signals) -> Outcome<Self> {
-        Ok(Self { guardian: forked.connect()?, signals })
+        Ok(Self { watchdog: forked.connect()?, signals })
     }
 
     /// Waits for `work` while no command runs. A signal cancels it and returns a failure with the signal's exit code.
@@ -51,7 +51,7 @@ impl Supervisor {
     /// `withdraw` starts before SIGINT or SIGTERM is passed on, or when the command has exited. It may be cancelled.
     ///
     /// # Errors
-    /// The command could not be started, or the guardian was killed.
+    /// The command could not be started, or the watchdog was killed.
     ///
     /// # Cancel safety
     /// The command keeps running until [`Supervisor::finish`].
@@ -67,9 +67,9 @@ impl Supervisor {
         loss: impl Future<Output = bool>,
         withdraw: impl Future<Output = ()>,
     ) -> Outcome<Verdict> {
-        let Self { guardian, signals } = self;
+        let Self { watchdog, signals } = self;
         set_command_running(true);
-        guardian.start(program, remaining()).await?;
+        watchdog.start(program, remaining()).await?;
         let mut state = State::default();
         let mut lost = pin!(loss);
         let mut withdrawal = pin!(async { timeout(WITHDRAW_TIMEOUT, withdraw).await });
@@ -88,13 +88,13 @@ impl Supervisor {
                     Event::Withdrawn
                 }
                 signal = signals.next() => Event::Signal(signal),
-                progress = guardian.progress() => match progress? {
+                progress = watchdog.progress() => match progress? {
                     Progress::Exited => Event::Exited,
                     Progress::Ended(end) => Event::Ended(end),
                 },
                 () = &mut update, if !is_lost && remaining().is_some() => {
                     let remaining = remaining().unwrap_or_default();
-                    guardian.held_for(remaining).await?;
+                    watchdog.held_for(remaining).await?;
                     update.set(sleep((remaining / UPDATES_PER_TTL).max(MIN_UPDATE_INTERVAL)));
                     continue;
                 }
@@ -105,16 +105,16 @@ impl Supervisor {
             for action in state.on(event) {
                 match action {
                     Action::Withdraw => is_withdrawing = true,
-                    Action::PassOn(signal) => guardian.signal(signal).await?,
-                    Action::Kill => guardian.kill().await?,
+                    Action::PassOn(signal) => watchdog.signal(signal).await?,
+                    Action::Kill => watchdog.kill().await?,
                     Action::Finish(verdict) => return Ok(verdict),
                 }
             }
         }
     }
 
-    /// Kills what still runs, and waits for the guardian. Signals do not terminate this program afterwards either.
+    /// Kills what still runs, and waits for the watchdog. Signals do not terminate this program afterwards either.
     pub(crate) async fn finish(self) {
-        self.guardian.finish().await;
+        self.watchdog.finish().await;
     }
 }

@@ -3,7 +3,7 @@
 use std::process::{ExitCode, ExitStatus};
 
 use crate::failure;
-use crate::guardian::End;
+use crate::watchdog::End;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
@@ -85,7 +85,7 @@ impl State {
             },
             Event::Lost => vec![Action::Kill],
             Event::Exited => self.withdraw(),
-            // The guardian knows whether the loss or the exit came first.
+            // The watchdog knows whether the loss or the exit came first.
             Event::Ended(End { lost: true, .. }) => {
                 vec![Action::Finish(Verdict::Lost { is_stopping: self.is_stopping })]
             }

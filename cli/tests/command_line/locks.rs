@@ -71,16 +71,16 @@ async fn all_processes_are_killed_when_the_key_is_deleted() {
 }
 
 #[tokio::test]
-async fn all_processes_are_killed_when_gocore_etcd_or_its_guardian_is_killed() {
+async fn all_processes_are_killed_when_gocore_etcd_or_its_watchdog_is_killed() {
     let shell = Shell::open().await;
     // Two locks, because the first one stays until its TTL expires.
-    for (lock, kill_guardian) in [("a", false), ("b", true)] {
+    for (lock, kill_watchdog) in [("a", false), ("b", true)] {
         let mut job = shell.start(&["lock", lock, "--", "sh", "-c", WITH_DAEMON]);
         assert_eq!(job.line().await, "ready");
         let pid = job.pid();
-        Job::signal(if kill_guardian { children(pid)[0] } else { pid }, libc::SIGKILL);
+        Job::signal(if kill_watchdog { children(pid)[0] } else { pid }, libc::SIGKILL);
         job.remaining_output().await;
-        assert_eq!(job.exited().await.code(), kill_guardian.then_some(70));
+        assert_eq!(job.exited().await.code(), kill_watchdog.then_some(70));
     }
 }
 

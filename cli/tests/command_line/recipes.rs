@@ -34,11 +34,11 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     assert_eq!(job.line().await, "started", "while etcd is unavailable");
     proxy.pass();
     for wanted in [1, 0] {
-        let there = async || {
+        let has_count = async || {
             let found = shell.client.discover("billing").await.unwrap().instances;
             (found.iter().filter(|instance| instance.id == "machine").count() == wanted).then_some(())
         };
-        eventually(SOON, "the instance", there).await;
+        eventually(SOON, "the instance", has_count).await;
         if wanted == 1 {
             Job::signal(job.pid(), libc::SIGTERM);
         }

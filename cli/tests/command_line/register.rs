@@ -11,8 +11,8 @@ use tokio::net::TcpListener;
 use crate::shell::{Job, Shell, children};
 
 async fn until_registered(shell: &Shell, wanted: usize) {
-    let there = async || (shell.client.discover("api").await.unwrap().instances.len() == wanted).then_some(());
-    eventually(SOON, "the instances", there).await;
+    let has_count = async || (shell.client.discover("api").await.unwrap().instances.len() == wanted).then_some(());
+    eventually(SOON, "the instances", has_count).await;
 }
 
 #[tokio::test]
@@ -178,7 +178,7 @@ async fn a_running_check_command_does_not_survive_the_program() {
     let check = ["--check-command", check, "--check-timeout", "1h", "--", "sleep", "1000"];
     let mut job = shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..]].concat());
     assert_eq!(job.line().await, "checking");
-    // The guardian, the witness, the check and its watcher, which starts last.
+    // The watchdog, the witness, the check and its watcher, which starts last.
     eventually(SOON, "the check has its watcher", async || (children(job.pid()).len() >= 4).then_some(())).await;
     Job::signal(job.pid(), libc::SIGKILL);
     assert_eq!(job.remaining_output().await, "");

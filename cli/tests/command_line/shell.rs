@@ -112,7 +112,7 @@ impl Shell {
     }
 }
 
-/// The children of a process, the oldest first. Those of `gocore-etcd` are its guardian and its witness.
+/// The children of a process, the oldest first. Those of `gocore-etcd` are its watchdog and its witness.
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).expect("it runs");
     children.split_whitespace().map(|child| child.parse().expect("a process id")).collect()

@@ -19,7 +19,7 @@
 //! Nothing here knows a type of C or Python, or calls into another language. The C library and the Python package
 //! take completions and events from here on their own threads.
 
-mod checked;
+mod argument_checks;
 mod event_stream;
 mod failure;
 mod fork;
@@ -34,12 +34,12 @@ mod runtime;
 mod signal_mask;
 mod thread_sanitizer;
 
-pub use checked::{
+pub use argument_checks::{
     check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs, checked_lock,
     checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update, lock_of_run,
     start_pause, unix_millis,
 };
-pub use checked::{checked_publication_update, checked_publish, start_publication_pause};
+pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventStream, Taken};
 pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};

@@ -45,8 +45,9 @@ impl InstanceTracker {
             Update::Resync(snapshot) => {
                 let mut kvs = snapshot.kvs;
                 kvs.sort_by_key(|kv| kv.mod_revision);
-                let there: HashSet<&[u8]> = kvs.iter().map(|kv| kv.key.as_slice()).collect();
-                let gone: Vec<_> = self.entries.keys().filter(|key| !there.contains(key.as_slice())).cloned().collect();
+                let present: HashSet<&[u8]> = kvs.iter().map(|kv| kv.key.as_slice()).collect();
+                let gone: Vec<_> =
+                    self.entries.keys().filter(|key| !present.contains(key.as_slice())).cloned().collect();
                 let mut events: Vec<_> = kvs.into_iter().filter_map(|kv| self.put(kv)).collect();
                 // When these were removed is unknown. They come last, so that a consumer whose instances were replaced
                 // is never left without any.

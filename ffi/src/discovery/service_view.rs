@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_service_view_instances(
 }
 
 /// Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
-/// random instance, so that the clients of a fleet do not all canyway instance first.
+/// random instance, so that the clients of a fleet do not all call the same instance first.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
 /// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.

@@ -34,7 +34,7 @@ class Configuration:
         settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=now()))
         settings.on_error(lambda error: emit("refused", message=str(error), at_ns=now()))
         yield settings.start_watch()
-        emit("configured", **{"is": str(settings.get())}, at_ns=now())
+        emit("configured", settings=str(settings.get()), at_ns=now())
         self.settings = settings
 
     def do_save_config(self, name="", **values):

@@ -47,15 +47,15 @@ def test_both_have_the_same_methods_with_the_same_parameters(name):
 def _assert_same(name, blocking, awaited):
     assert _public(blocking) == _public(awaited)
     for method in sorted(_public(blocking) | {"__init__"}):
-        ours, theirs = getattr(blocking, method), getattr(awaited, method)
-        if isinstance(ours, property):
-            assert isinstance(theirs, property)
+        sync_method, async_method = getattr(blocking, method), getattr(awaited, method)
+        if isinstance(sync_method, property):
+            assert isinstance(async_method, property)
             continue
-        assert inspect.signature(ours).parameters == inspect.signature(theirs).parameters, method
-        same = ours is theirs  # inherited by both: it does not wait
+        assert inspect.signature(sync_method).parameters == inspect.signature(async_method).parameters, method
+        same = sync_method is async_method  # inherited by both: it does not wait
         known = same or method == "__init__" or (name, method) in AWAITED_OR_ENTERED | NEVER_WAITS
-        assert known or inspect.iscoroutinefunction(theirs), method
-        assert method == "__init__" or (ours.__doc__ and theirs.__doc__), method
+        assert known or inspect.iscoroutinefunction(async_method), method
+        assert method == "__init__" or (sync_method.__doc__ and async_method.__doc__), method
 
 
 def test_context_managers_are_asynchronous_ones_in_asyncio():

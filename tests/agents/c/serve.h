@@ -207,7 +207,7 @@ static inline void configure(const char *line, gocore_etcd_error **err)
         gocore_etcd_config_manager_start_watch(manager, 0, err) != GOCORE_ETCD_STATUS_OK)
         return;
     json = gocore_etcd_config_manager_get(manager);
-    EMIT("{\"event\":\"configured\",\"is\":%s,\"at_ns\":%lld}", quoted(settings_text(json, text, sizeof text)), now());
+    EMIT("{\"event\":\"configured\",\"settings\":%s,\"at_ns\":%lld}", quoted(settings_text(json, text, sizeof text)), now());
     gocore_etcd_string_free(json);
 }
 

@@ -112,7 +112,7 @@ private:
             emit(R"({"event":"refused","message":)", json(problem.what()), R"(,"at_ns":)", now(), "}");
         });
         manager_.start_watch();
-        emit(R"({"event":"configured","is":)", json(settings_text(manager_.get())), R"(,"at_ns":)", now(), "}");
+        emit(R"({"event":"configured","settings":)", json(settings_text(manager_.get())), R"(,"at_ns":)", now(), "}");
     }
 
     etcd::Client &client_;

@@ -48,6 +48,6 @@ func (a *agent) configure(ctx context.Context, c command) error {
 		return err
 	}
 	now, _ := config.Get().(*settings)
-	say("configured", event{"is": shown(now), "labels": now.Labels})
+	say("configured", event{"settings": shown(now), "labels": now.Labels})
 	return nil
 }

@@ -40,9 +40,9 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     let kv = client.kv();
     kv.put("/k", "v").await.expect("put");
 
-    let there = || Compare::version("/k", Cmp::Greater, 0);
+    let exists = || Compare::version("/k", Cmp::Greater, 0);
     let read = || Op::get("/k");
-    let inner = |op: Op| Op::Txn(Txn::new().when(there()).then(op));
+    let inner = |op: Op| Op::Txn(Txn::new().when(exists()).then(op));
     costs(&server, "get", "Range", 0, async || kv.get("/k").await).await;
     costs(&server, "get of nothing", "Range", 0, async || kv.get("/nothing").await).await;
     costs(&server, "list", "Range", 0, async || kv.list(Range::prefix("/")).await).await;
@@ -66,9 +66,9 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
         let kv = kv.clone();
         async move || kv.commit(txn.clone()).await
     };
-    costs(&server, "txn that reads", "Txn", 0, txn(Txn::new().when(there()).then(read()).otherwise(read()))).await;
-    costs(&server, "txn that compares", "Txn", 0, txn(Txn::new().when(there()))).await;
-    costs(&server, "txn that writes", "Txn", 1, txn(Txn::new().when(there()).then(Op::put("/k", "v")))).await;
+    costs(&server, "txn that reads", "Txn", 0, txn(Txn::new().when(exists()).then(read()).otherwise(read()))).await;
+    costs(&server, "txn that compares", "Txn", 0, txn(Txn::new().when(exists()))).await;
+    costs(&server, "txn that writes", "Txn", 1, txn(Txn::new().when(exists()).then(Op::put("/k", "v")))).await;
     let refused = Txn::new().when(Compare::absent("/k")).then(Op::put("/k", "v")).otherwise(read());
     costs(&server, "refused txn with a put", "Txn", 1, txn(refused)).await;
     costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(inner(Op::put("/k", "v"))))).await;

@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::fleet::{self, Pair, SOON, Scenario, answer, ask, is_go, settled};
+use crate::runner::{self, Pair, SOON, Scenario, answer, ask, is_go, settled};
 
 const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),
@@ -40,8 +40,8 @@ const VALUES: &str = r##"{
 const LOST: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
 
 #[tokio::test]
-async fn configuration_is_shared_across_the_fleet() {
-    fleet::run(SCENARIOS).await;
+async fn configuration_is_shared_with_go_programs() {
+    runner::run(SCENARIOS).await;
 }
 
 async fn save(agent: &mut Agent, document: &str) {
@@ -137,7 +137,7 @@ async fn layered(pair: Pair) {
     save(&mut first, r#"{"port": 81, "labels": {}}"#).await;
     let configured =
         answer(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
-    assert_eq!(configured.body["is"], "greeting file, port 81");
+    assert_eq!(configured.body["settings"], "greeting file, port 81");
     changed(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
 
     save(&mut first, r#"{"greeting": "\"yes\"", "port": 82}"#).await;

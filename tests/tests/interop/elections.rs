@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |pair| in_turn(pair).boxed_local()),
@@ -15,8 +15,8 @@ const SCENARIOS: &[Scenario] = &[
 ];
 
 #[tokio::test]
-async fn elections_have_one_leader_across_the_fleet() {
-    fleet::run(SCENARIOS).await;
+async fn elections_have_one_leader_with_go_programs() {
+    runner::run(SCENARIOS).await;
 }
 
 fn campaign(agent: &mut Agent, identity: &str, ttl: Duration) {

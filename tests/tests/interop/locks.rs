@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |pair| in_turn(pair).boxed_local()),
@@ -21,8 +21,8 @@ const SCENARIOS: &[Scenario] = &[
 ];
 
 #[tokio::test]
-async fn locks_exclude_across_the_fleet() {
-    fleet::run(SCENARIOS).await;
+async fn locks_exclude_with_go_programs() {
+    runner::run(SCENARIOS).await;
 }
 
 fn ask_lock(agent: &mut Agent, ttl: Duration) {

@@ -8,6 +8,6 @@
 
 mod configuration;
 mod elections;
-mod fleet;
 mod locks;
+mod runner;
 mod services;

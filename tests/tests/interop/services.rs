@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::fleet::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
 
 const SCENARIOS: &[Scenario] = &[
     ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),
@@ -15,8 +15,8 @@ const SCENARIOS: &[Scenario] = &[
 ];
 
 #[tokio::test]
-async fn services_are_found_across_the_fleet() {
-    fleet::run(SCENARIOS).await;
+async fn services_are_found_with_go_programs() {
+    runner::run(SCENARIOS).await;
 }
 
 async fn register(agent: &mut Agent, name: &str, ttl: Duration, metadata: Value) {

@@ -28,8 +28,8 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     let server = Server::plain().await;
     let (etcd, endpoints) = (server.client().await, [server.endpoint()]);
     let until_contenders = async |count: usize| {
-        let there = async || (keys(&etcd, "/go-core/locks/k/").await.len() == count).then_some(());
-        eventually(SOON, "all are in the queue", there).await;
+        let has_count = async || (keys(&etcd, "/go-core/locks/k/").await.len() == count).then_some(());
+        eventually(SOON, "all are in the queue", has_count).await;
     };
     let mut writer = agent(go, "/go-core", &endpoints).await;
     let mut readers = Vec::new();

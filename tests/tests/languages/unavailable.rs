@@ -25,7 +25,7 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
         let mut agent = program.start_with_cache("/go-core", &[proxy.endpoint()], cache);
         agent.expect("connected", SOON).await;
         ask(&mut agent, json!({"do": "configure", "name": "shop", "path": cache.join("files")}));
-        assert_eq!(agent.expect("configured", SOON).await.body["is"], "greeting hello, port 81");
+        assert_eq!(agent.expect("configured", SOON).await.body["settings"], "greeting hello, port 81");
         ask(&mut agent, json!({"do": "pick", "name": "shop"}));
         assert_eq!(agent.expect("picked", SOON).await.body["address"], "10.0.0.5:80");
         agent

@@ -207,8 +207,8 @@ async fn a_prefix_of_any_size_is_read_in_pages_at_one_revision() {
     let mover = tokio::spawn(async move {
         let ends = ["/w/0", "/w/9"];
         for turn in 0.. {
-            let there = Txn::new().then(Op::put(ends[turn % 2], "")).then(Op::delete(ends[(turn + 1) % 2]));
-            moving.kv().commit(there).await.expect("commit");
+            let swap = Txn::new().then(Op::put(ends[turn % 2], "")).then(Op::delete(ends[(turn + 1) % 2]));
+            moving.kv().commit(swap).await.expect("commit");
         }
     });
     eventually(SOON, "it moves", async || client.kv().get("/w/9").await.expect("get")).await;

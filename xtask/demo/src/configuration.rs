@@ -24,8 +24,8 @@ pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output
     let file = format!("{}/{NAME}.yaml, the base", directory.path().display());
     let overlay = format!("{}/config/{NAME}/ in etcd, on top of it", environment.prefix);
     let watchers = WATCHERS.map(|worker| names[worker].clone()).join(" and ");
-    let facts = [("file", file.as_str()), ("overlay", &overlay), ("watched by", &watchers)];
-    output.title("Part 4: configuration", &facts);
+    let parameters = [("file", file.as_str()), ("overlay", &overlay), ("watched by", &watchers)];
+    output.title("Part 4: configuration", &parameters);
     let mut part = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
     part.start_watchers().await?;
     part.changes().await?;
@@ -53,7 +53,7 @@ impl Configuration<'_> {
             let configured = self.workers.worker(worker).expect_event("configured").await?;
             // The first change is the one from the defaults to the values that were read.
             self.workers.worker(worker).expect_event("changed").await?;
-            let message = format!("has: {}", text(&configured, "is"));
+            let message = format!("has: {}", text(&configured, "settings"));
             self.output.at(time(&configured), Who::Worker(worker)).print(message);
         }
         Ok(())

@@ -30,8 +30,8 @@ pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output
     let names = workers.names();
     let description = format!("{}, with a TTL of {} s", environment.key(&ELECTION), TTL.as_secs());
     let (candidates, observer) = (names[..OBSERVER].join(", "), format!("{}, not a candidate", names[OBSERVER]));
-    let facts = [("election", description.as_str()), ("candidates", &candidates), ("observer", &observer)];
-    output.title("Part 2: an election", &facts);
+    let parameters = [("election", description.as_str()), ("candidates", &candidates), ("observer", &observer)];
+    output.title("Part 2: an election", &parameters);
     let scenario = Scenario::open(environment, workers, output, &ELECTION).await?;
     let mut election = Election { scenario, leaders: Vec::new(), seen: Vec::new() };
     election.all_campaign().await?;

@@ -26,16 +26,16 @@ pub(crate) async fn run(
     let description = format!("{}, with a TTL of {} s", environment.key(&LOCK), TTL.as_secs());
     let each =
         format!("{}: each is a process that uses the library like any other program", workers.names().join(", "));
-    let mut facts = vec![
+    let mut parameters = vec![
         ("etcd", environment.etcd.as_str()),
         ("lock", &description),
         ("workers", &each),
         ("time", "seconds on CLOCK_BOOTTIME, which all processes share; each process measures its own events"),
     ];
     if !missing.is_empty() {
-        facts.insert(3, ("missing", missing));
+        parameters.insert(3, ("missing", missing));
     }
-    output.title("Part 1: a lock", &facts);
+    output.title("Part 1: a lock", &parameters);
     let last = workers.names().len() - 1;
     let cut = last - 1;
     let mut scenario = Scenario::open(environment, workers, output, &LOCK).await?;

@@ -44,10 +44,10 @@ impl Output {
         &self.workers[worker]
     }
 
-    /// Prints a title with facts about the part.
-    pub(crate) fn title(&self, title: &str, facts: &[(&str, &str)]) {
+    /// Prints a title with parameters about the part.
+    pub(crate) fn title(&self, title: &str, parameters: &[(&str, &str)]) {
         let mut text = format!("\n{}\n\n", self.paint(BOLD, title));
-        for (name, value) in facts {
+        for (name, value) in parameters {
             let _ = writeln!(text, "  {name:<12}{value}");
         }
         let _ = write!(text, "\n  {}", self.paint(DIM, "seconds  who       token  revision  what happens"));

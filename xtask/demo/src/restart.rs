@@ -15,7 +15,7 @@ use super::workers::{Workers, number, text, time};
 const NAME: &str = "shop";
 const INSTANCE: &str = "shop-1 at 10.0.0.1:8080";
 
-/// Offers the service and saves the configuration.
+/// Registers the service and saves the configuration.
 const SERVER: usize = 0;
 /// The programs that are killed.
 const CALLERS: std::ops::Range<usize> = 1..5;
@@ -24,8 +24,8 @@ const CALLERS: std::ops::Range<usize> = 1..5;
 pub(crate) async fn run(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let (cache, callers) = (environment.cache.path().display().to_string(), names[CALLERS].join(", "));
-    let facts = [("cache_dir", cache.as_str()), ("service", &names[SERVER]), ("callers", &callers)];
-    output.title("Part 5: starting without etcd", &facts);
+    let parameters = [("cache_dir", cache.as_str()), ("service", &names[SERVER]), ("callers", &callers)];
+    output.title("Part 5: starting without etcd", &parameters);
     let mut part = Restart { environment, workers, output, verdict: Verdict::default() };
     part.all_start().await?;
     part.callers_start_again().await?;
@@ -42,7 +42,7 @@ struct Restart<'a> {
 
 impl Restart<'_> {
     async fn all_start(&mut self) -> Result<()> {
-        self.output.heading("1. One program offers a service, the others call it");
+        self.output.heading("1. One program registers a service, the others call it");
         self.workers.start(&self.environment.prefix, &self.environment.endpoints).expect_event("connected").await?;
         self.save(9090).await?;
         let register =
@@ -115,9 +115,9 @@ impl Restart<'_> {
         self.workers.worker(worker).send(json!({"do": "pick", "name": NAME}))?;
         let picked = self.workers.worker(worker).expect_event("picked").await?;
         let instance = format!("{} at {}", text(&picked, "id"), text(&picked, "address"));
-        let is = text(&configured, "is");
-        self.output.at(time(&picked), Who::Worker(worker)).print(format!("has: {is}; calls {instance}"));
-        Ok(is.ends_with(&format!("port {port}")) && instance == INSTANCE)
+        let settings = text(&configured, "settings");
+        self.output.at(time(&picked), Who::Worker(worker)).print(format!("has: {settings}; calls {instance}"));
+        Ok(settings.ends_with(&format!("port {port}")) && instance == INSTANCE)
     }
 
     async fn finish(mut self) -> Result<Verdict> {

@@ -36,8 +36,8 @@ pub(crate) async fn run(environment: &mut Environment, workers: &mut Workers, ou
     let service =
         format!("{}/services/{SERVICE}, one key for each instance, under a lease of its own", environment.prefix);
     let (instances, watcher) = (names[..WATCHER].join(", "), names[WATCHER].clone());
-    let facts = [("service", service.as_str()), ("instances", &instances), ("watcher", &watcher)];
-    output.title("Part 3: services", &facts);
+    let parameters = [("service", service.as_str()), ("instances", &instances), ("watcher", &watcher)];
+    output.title("Part 3: services", &parameters);
     let mut part = Services { environment, workers, output, instances: BTreeMap::new(), verdict: Verdict::default() };
     part.all_register().await?;
     part.instances_leave().await?;

@@ -9,7 +9,7 @@ use crate::cache::{CachedRange, Stamp, State};
 use crate::sync::locked;
 use crate::time::BootTime;
 
-/// What the clones of a source share. Does not keep the client alive.
+/// The values that a source has last seen, shared by its clones. Does not keep the client alive.
 pub(super) struct Known {
     prefix: Arc<str>,
     newest: Mutex<Option<(Stored, Stamp)>>,

@@ -62,9 +62,9 @@ pub(super) async fn run(world: World) {
     // Leases that outlive the outage expire later if they are not renewed.
     sleep(2 * ttl).await;
     if timeout(limit, all_back).await.is_err() {
-        let there = world.cluster.count("/go-core/services/");
+        let registered = world.cluster.count("/go-core/services/");
         violated(format!(
-            "{there} of {instances} instances are back {limit:.1?} after an outage, the view has {}",
+            "{registered} of {instances} instances are back {limit:.1?} after an outage, the view has {}",
             view.instances().len()
         ));
     }

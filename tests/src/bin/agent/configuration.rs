@@ -37,7 +37,7 @@ impl Configuration {
                 settings
                     .on_error(|error| emit(json!({"event": "refused", "message": error.to_string(), "at_ns": now()})));
                 settings.start_watch().await?;
-                emit(json!({"event": "configured", "is": describe(&settings.get()), "at_ns": now()}));
+                emit(json!({"event": "configured", "settings": describe(&settings.get()), "at_ns": now()}));
                 self.settings = Some(Arc::new(settings));
             }
             "save_config" => {

@@ -1,4 +1,4 @@
-// What ThreadSanitizer must not report: handlers, their ends, locks and calls order what the program does. With a
+// What ThreadSanitizer must not report: handlers, unsubscribing, locks and calls establish happens-before. With a
 // second argument there is a race in the program, which it must report.
 #include "check.hpp"
 
@@ -21,7 +21,7 @@ int main(int argc, char **argv)
     first.join(), second.join();
     CHECK(owners == 20);
 
-    // What was written before a call is there in the handler, and what the handler has written after the end.
+    // What was written before a call is visible in the handler, and what the handler wrote after unsubscribing.
     std::string text = "before";
     int calls = 0;
     {

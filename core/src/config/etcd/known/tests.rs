@@ -14,7 +14,7 @@ fn stored(revision: i64, value: &str) -> Stored {
 }
 
 #[tokio::test]
-async fn the_cache_is_the_newest_only_if_it_has_what_is_stored() {
+async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
     let directory = tempfile::tempdir().unwrap();
     let config = ClientConfig::new(["127.0.0.1:1"]).cache_dir(directory.path());
     let cache = Cache::new(&config, &[], &Tasks::new()).range(PREFIX);

@@ -94,14 +94,14 @@ async fn a_save_by_a_go_program_is_one_change() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn that_nothing_is_stored_is_reported_once_and_late() {
+async fn a_missing_document_is_reported_once_after_a_delay() {
     let mut tracker = tracker(snapshot(5, &[]));
     for (revision, paths) in [(5, vec![]), (7, vec!["a".to_owned()])] {
         let due = Deadline::after(DELETION_DELAY);
         assert_eq!(tracker.deletion_due(), due);
         tokio::time::advance(DELETION_DELAY / 2).await;
         tracker.update(Update::Connected(false));
-        assert_eq!(tracker.deletion_due(), due, "what else comes does not put it off");
+        assert_eq!(tracker.deletion_due(), due, "other updates do not postpone it");
         reports(&mut tracker, &[]);
         let expected = ConfigChange { document: None, revision, changed: paths };
         assert_eq!(tracker.confirm_deletion(), expected);
@@ -119,7 +119,7 @@ async fn that_nothing_is_stored_is_reported_once_and_late() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_refusal_the_present_state_is_reported_although_it_has_not_changed() {
+async fn after_a_watch_error_the_present_state_is_reported_although_it_has_not_changed() {
     let mut tracker = tracker(snapshot(5, &[("a", "1")]));
     reports(&mut tracker, &[r#"5 {"a":1} a"#]);
     tracker.refused();

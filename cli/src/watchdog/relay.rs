@@ -5,7 +5,7 @@
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-/// Signals that reach `gocore-etcd` and the guardian within this time count as one.
+/// Signals that reach `gocore-etcd` and the watchdog within this time count as one.
 pub(super) const SAME_SIGNAL: Duration = Duration::from_millis(300);
 
 /// Who gets a signal.
@@ -30,7 +30,7 @@ pub(super) enum Group {
 
 #[derive(Debug, Default)]
 pub(super) struct Relay {
-    /// The signals that the guardian itself has received. It is outside the process group, so their sender signals
+    /// The signals that the watchdog itself has received. It is outside the process group, so their sender signals
     /// processes one by one, as `killall` does. That the witness got one too then does not show that the whole group
     /// did.
     sent_by_pid: HashSet<i32>,
@@ -50,13 +50,13 @@ impl Relay {
         target
     }
 
-    /// The guardian has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL`].
+    /// The watchdog has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL`].
     pub(super) fn received(&mut self, signal: i32) {
         self.sent_by_pid.insert(signal);
     }
 
-    /// Whether a signal that the guardian received at `received_at` was not passed on to the command. If so, the
-    /// guardian sends it to `gocore-etcd`.
+    /// Whether a signal that the watchdog received at `received_at` was not passed on to the command. If so, the
+    /// watchdog sends it to `gocore-etcd`.
     pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
         self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL.as_nanos() as u64) < received_at)
     }
@@ -81,9 +81,9 @@ mod tests {
 
     #[test]
     fn a_signal_for_each_process_reaches_the_command_once_in_every_order() {
-        for (guardian_is_first, is_witnessed) in [(true, true), (true, false), (false, true), (false, false)] {
+        for (watchdog_is_first, is_witnessed) in [(true, true), (true, false), (false, true), (false, false)] {
             let mut relay = Relay::default();
-            if guardian_is_first {
+            if watchdog_is_first {
                 relay.received(TERM);
             }
             let mut targets = vec![relay.pass_on(TERM, is_witnessed, Group::Ours, SECOND)];
@@ -92,7 +92,7 @@ mod tests {
                 targets.push(relay.pass_on(TERM, !is_witnessed, Group::Ours, 2 * SECOND));
             }
             targets.retain(|target| *target != Target::Nobody);
-            assert_eq!(targets, [Target::Command], "{guardian_is_first} {is_witnessed}");
+            assert_eq!(targets, [Target::Command], "{watchdog_is_first} {is_witnessed}");
             assert!(relay.is_missed(TERM, 3 * SECOND), "a later signal is another one");
         }
     }

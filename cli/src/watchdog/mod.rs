@@ -2,21 +2,21 @@
 //!
 //! # Processes
 //! ```text
-//! gocore-etcd            holds the lock, sends the guardian its deadline
-//! ├─ guardian            a fork; starts the command, signals and kills its processes
+//! gocore-etcd            holds the lock, sends the watchdog its deadline
+//! ├─ watchdog            a fork; starts the command, signals and kills its processes
 //! │  └─ the command
 //! │     └─ …
 //! └─ witness             a fork; shows which signals were sent to the whole process group
 //! ```
-//! The guardian needs no runtime and no network. It knows until when the lock is held, so it kills the processes in
+//! The watchdog needs no runtime and no network. It knows until when the lock is held, so it kills the processes in
 //! time even if `gocore-etcd` was killed, was stopped with Ctrl-Z, or hangs. The other way round, `gocore-etcd` kills
-//! the processes if the guardian was killed.
+//! the processes if the watchdog was killed.
 //!
 //! On Linux, both are subreapers (`PR_SET_CHILD_SUBREAPER`): a process whose parent has exited becomes their child. So
 //! daemons are found too, which have left the session and process group of the command.
 //!
 //! The command stays in the process group of `gocore-etcd`, so that it can read from the terminal, and Ctrl-C and
-//! Ctrl-Z reach it. The guardian leaves this group. So a signal that reaches the witness and not the guardian was sent
+//! Ctrl-Z reach it. The watchdog leaves this group. So a signal that reaches the witness and not the watchdog was sent
 //! to the group, and a command that is still in the group must not get it again.
 
 mod message;
@@ -47,7 +47,7 @@ use crate::failure::{self, Failure, Outcome};
 /// An upper bound for the file descriptors that this program opens before it forks, which get the lowest free numbers.
 const MAX_OWN_FD: RawFd = 1024;
 
-/// How the guardian terminates processes.
+/// How the watchdog terminates processes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Options {
     /// The time between SIGTERM and SIGKILL.
@@ -56,14 +56,14 @@ pub(crate) struct Options {
     pub(crate) remove: Option<PathBuf>,
 }
 
-/// A guardian that was forked, before there is a runtime.
+/// A watchdog that was forked, before there is a runtime.
 pub(crate) struct Forked(UnixStream);
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub(crate) status: ExitStatus,
-    /// Whether the guardian terminated it, because the lock was lost or about to expire.
+    /// Whether the watchdog terminated it, because the lock was lost or about to expire.
     pub(crate) lost: bool,
 }
 
@@ -77,7 +77,7 @@ pub(crate) enum Progress {
 }
 
 impl Forked {
-    /// Forks the guardian and the witness. This process must have only one thread.
+    /// Forks the watchdog and the witness. This process must have only one thread.
     pub(crate) fn new(options: Options) -> Outcome<Self> {
         let forked = (|| {
             let (ours, theirs) = UnixStream::pair()?;
@@ -94,27 +94,27 @@ impl Forked {
         forked.map_err(|error: io::Error| failed(&error))
     }
 
-    /// Connects to the guardian. Must be called within the runtime.
-    pub(crate) fn connect(self) -> Outcome<Guardian> {
+    /// Connects to the watchdog. Must be called within the runtime.
+    pub(crate) fn connect(self) -> Outcome<Watchdog> {
         let connected = self.0.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.0));
         let (reports, requests) = connected.map_err(|error| failed(&error))?.into_split();
-        Ok(Guardian { reports: BufReader::new(reports).lines(), requests })
+        Ok(Watchdog { reports: BufReader::new(reports).lines(), requests })
     }
 }
 
-/// A connected guardian. When this value is dropped, it kills all processes and exits.
-pub(crate) struct Guardian {
+/// A connected watchdog. When this value is dropped, it kills all processes and exits.
+pub(crate) struct Watchdog {
     reports: Lines<BufReader<OwnedReadHalf>>,
     requests: OwnedWriteHalf,
 }
 
-impl Guardian {
+impl Watchdog {
     /// Starts a command. There must be none that still runs.
     pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> Outcome<()> {
         self.request(&Request::Start { program, held_until: held_for.map(plan::after) }).await
     }
 
-    /// Tells the guardian how long the lock remains held without another renewal.
+    /// Tells the watchdog how long the lock remains held without another renewal.
     pub(crate) async fn held_for(&mut self, remaining: Duration) -> Outcome<()> {
         self.request(&Request::HeldUntil(plan::after(remaining))).await
     }
@@ -137,7 +137,7 @@ impl Guardian {
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn progress(&mut self) -> Outcome<Progress> {
-        // An error also means an exit: the connection is reset if the guardian was killed before it had read all
+        // An error also means an exit: the connection is reset if the watchdog was killed before it had read all
         // requests.
         let line = self.reports.next_line().await.ok().flatten();
         let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(died()) };
@@ -148,13 +148,13 @@ impl Guardian {
         }
     }
 
-    /// Waits until no process is left. Errors and cancel safety are those of [`Guardian::progress`].
+    /// Waits until no process is left. Errors and cancel safety are those of [`Watchdog::progress`].
     pub(crate) async fn wait(&mut self) -> Outcome<()> {
         while let Progress::Exited = self.progress().await? {}
         Ok(())
     }
 
-    /// Kills what still runs, and waits until the guardian has removed its directory and exited.
+    /// Kills what still runs, and waits until the watchdog has removed its directory and exited.
     pub(crate) async fn finish(mut self) {
         drop(self.requests);
         while let Ok(Some(_)) = self.reports.next_line().await {}
@@ -175,7 +175,7 @@ fn is_child_of_fork() -> io::Result<bool> {
     }
 }
 
-/// In a fork: closes the files that `gocore-etcd` has opened itself, such as its connection to another guardian. Those
+/// In a fork: closes the files that `gocore-etcd` has opened itself, such as its connection to another watchdog. Those
 /// that it was started with are meant for the command; they lack the flag `FD_CLOEXEC`.
 fn close_ours(except: &[RawFd]) {
     for fd in (3..MAX_OWN_FD).filter(|fd| !except.contains(fd)) {
@@ -188,7 +188,7 @@ fn close_ours(except: &[RawFd]) {
     }
 }
 
-/// Handles the death of the guardian: kills the remaining processes, and returns the failure to report.
+/// Handles the death of the watchdog: kills the remaining processes, and returns the failure to report.
 fn died() -> Failure {
     tree::kill_all();
     Failure::new(failure::OTHER, "the process that watches the command was killed, so the command was killed too")
@@ -203,16 +203,16 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_guardian_that_was_killed_is_noticed_also_if_it_had_orders_left() {
+    async fn a_watchdog_that_was_killed_is_noticed_also_if_it_had_orders_left() {
         let _children = tree::CHILDREN.lock().await;
         for has_orders in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
-            let mut guardian = Forked(ours).connect().unwrap();
+            let mut watchdog = Forked(ours).connect().unwrap();
             if has_orders {
-                guardian.kill().await.unwrap();
+                watchdog.kill().await.unwrap();
             }
             drop(theirs);
-            let failure = guardian.wait().await.unwrap_err();
+            let failure = watchdog.wait().await.unwrap_err();
             assert!(failure.why.ends_with("so the command was killed too"), "{}", failure.why);
         }
     }

@@ -1,4 +1,4 @@
-//! The messages between `gocore-etcd` and the guardian: one JSON value a line.
+//! The messages between `gocore-etcd` and the watchdog: one JSON value a line.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ pub(crate) struct Program {
     pub(crate) log: Option<PathBuf>,
 }
 
-/// A request to the guardian. Times are those of [`plan::now`](super::plan::now).
+/// A request to the watchdog. Times are those of [`plan::now`](super::plan::now).
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
     Start { program: Program, held_until: Option<u64> },

@@ -58,11 +58,11 @@ impl Pair {
         agent
     }
 
-    /// Waits until there are `count` keys below `{prefix}/{place}/`.
-    pub(crate) async fn until_keys(&self, place: &str, count: usize) {
-        let (etcd, place) = (self.server.client().await, format!("{}/{place}/", self.prefix));
-        let there = async || (fixtures::keys(&etcd, &place).await.len() == count).then_some(());
-        eventually(SOON, &format!("{count} keys below {place}"), there).await;
+    /// Waits until there are `count` keys below `{prefix}/{directory}/`.
+    pub(crate) async fn until_keys(&self, directory: &str, count: usize) {
+        let (etcd, directory) = (self.server.client().await, format!("{}/{directory}/", self.prefix));
+        let has_count = async || (fixtures::keys(&etcd, &directory).await.len() == count).then_some(());
+        eventually(SOON, &format!("{count} keys below {directory}"), has_count).await;
     }
 
     /// The program that uses this library.
@@ -112,18 +112,18 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
         let pairs = if is_newest { vec![(go, ours), (ours, go)] } else { vec![(ours, ours)] };
         for (first, second) in pairs {
             for &(name, scenario) in scenarios {
-                let prefix = format!("/fleet{}", PREFIX.fetch_add(1, Relaxed));
+                let prefix = format!("/interop{}", PREFIX.fetch_add(1, Relaxed));
                 let output = Arc::default();
                 let pair = Pair { first, second, server: server.clone(), prefix, output: Arc::clone(&output) };
                 running.push(async move {
                     let _permit = AT_A_TIME.acquire().await.expect("it is never closed");
-                    let among = pair.name();
+                    let pair_name = pair.name();
                     let why = match timeout(TIMEOUT, AssertUnwindSafe(scenario(pair)).catch_unwind()).await {
                         Ok(Ok(())) => return None,
                         Ok(Err(panic)) => text_of(&*panic),
                         Err(_) => format!("not ended after {TIMEOUT:?}"),
                     };
-                    Some(format!("{among}: {name}: {why}{}", last_lines(&output)))
+                    Some(format!("{pair_name}: {name}: {why}{}", last_lines(&output)))
                 });
             }
         }

@@ -1,4 +1,4 @@
-//! The guardian's own process.
+//! The watchdog's own process.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};

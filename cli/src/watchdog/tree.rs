@@ -127,7 +127,7 @@ fn parents() -> Option<Vec<(i32, i32)>> {
     let mut ps = ps.spawn().ok()?;
     let mut text = String::new();
     let _ = ps.stdout.take().map(|mut out| out.read_to_string(&mut text));
-    // This fails if the guardian's thread that waits for all child processes was faster.
+    // This fails if the watchdog's thread that waits for all child processes was faster.
     let _ = ps.wait();
     let line = |line: &str| {
         let mut numbers = line.split_ascii_whitespace().map(str::parse);

@@ -7,7 +7,7 @@ use std::time::Duration;
 /// lines.
 const ORPHAN_GRACE: Duration = Duration::from_secs(1);
 
-/// What the guardian must do next.
+/// What the watchdog must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// Wait until this time, or until the next event.

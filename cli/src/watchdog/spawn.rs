@@ -1,4 +1,4 @@
-//! Starts the command, in the guardian's process.
+//! Starts the command, in the watchdog's process.
 
 use std::ffi::OsString;
 use std::fs::OpenOptions;
@@ -11,10 +11,10 @@ use super::message::{Program, Report};
 use super::witness::Witness;
 use crate::signals::set_mask;
 
-/// What a command inherits from `gocore-etcd` rather than from the guardian.
+/// What a command inherits from `gocore-etcd` rather than from the watchdog.
 pub(super) struct Spawner {
     pub(super) mask: libc::sigset_t,
-    /// The process group of `gocore-etcd`. None if it belongs to an outer PID namespace; then the guardian stays in it.
+    /// The process group of `gocore-etcd`. None if it belongs to an outer PID namespace; then the watchdog stays in it.
     pub(super) group: Option<i32>,
     pub(super) witness: Arc<Witness>,
 }
@@ -58,7 +58,7 @@ impl Spawner {
                 if libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) != 0 {
                     return Err(io::Error::last_os_error());
                 }
-                // The guardian may have died before prctl took effect.
+                // The watchdog may have died before prctl took effect.
                 if libc::getppid() as u32 != parent {
                     libc::_exit(1);
                 }
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn the_shell_runs_a_script_without_an_interpreter_line_with_its_arguments_unchanged() {
-        let _children = crate::guardian::tree::CHILDREN.blocking_lock();
+        let _children = crate::watchdog::tree::CHILDREN.blocking_lock();
         let folder = tempfile::tempdir().unwrap();
         // Another process writes it: a thread that forks while we have it open would make it "busy".
         let write = r#"echo 'printf "[%s]" "$@"' > job; chmod +x job"#;

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use crate::signals::{PASSED_ON, block_all, set_of};
 
-/// How long the guardian waits for a response, in case the witness was stopped.
+/// How long the watchdog waits for a response, in case the witness was stopped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The guardian's connection to the witness.
+/// The watchdog's connection to the witness.
 pub(super) struct Witness(pub(super) UnixStream);
 
 impl Witness {
@@ -50,7 +50,7 @@ impl Witness {
     }
 }
 
-/// Answers until the guardian has exited.
+/// Answers until the watchdog has exited.
 pub(super) fn serve(mut socket: UnixStream) -> ! {
     block_all();
     super::close_ours(&[socket.as_raw_fd()]);
