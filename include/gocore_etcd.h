@@ -1391,14 +1391,16 @@ gocore_etcd_status gocore_etcd_kv_txn(gocore_etcd_client *client,
                                       gocore_etcd_txn_result **result,
                                       gocore_etcd_error **err);
 
-/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held.
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
+ * is gocore_etcd_lock_token.
  *
  * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
  * waits. Errors: none. Since 0.3.
  */
 char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
 
-/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
+ * `number` is gocore_etcd_leadership_token.
  *
  * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
  * never waits. Errors: none. Since 0.3.

@@ -36,7 +36,13 @@ pub(crate) async fn request(uri: &Uri, tls: Option<&TlsConnector>) -> Result<Res
     let stream = connect(uri).await?;
     let Some(connector) = tls else { return exchange(stream, uri).await };
     let name = ServerName::try_from(host(uri).to_owned()).map_err(describe)?;
-    exchange(connector.connect(name, stream).await.map_err(describe)?, uri).await
+    let explain = |error| match describe(error) {
+        why if why.contains("CaUsedAsEndEntity") => {
+            "the certificate is self-signed: give it as --check-cacert".to_owned()
+        }
+        why => why,
+    };
+    exchange(connector.connect(name, stream).await.map_err(explain)?, uri).await
 }
 
 async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Result<Response<()>, String> {

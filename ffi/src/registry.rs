@@ -140,7 +140,12 @@ impl Options {
                 // The last byte stays NUL.
                 let passes = function(user_data, why.as_mut_ptr().cast(), MAX_WHY - 1);
                 let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
-                let why = if why.is_empty() { "it returned false".to_owned() } else { why.into_owned() };
+                let why = match why.len() {
+                    0 => "it returned false".to_owned(),
+                    // The last word may be a URL that was cut before the `@` that marks its password.
+                    full if full >= MAX_WHY - 2 => format!("{} …", why.rsplit_once(' ').map_or("", |(kept, _)| kept)),
+                    _ => why.into_owned(),
+                };
                 let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };

@@ -21,9 +21,9 @@ const ALL: &str = "--all";
 /// to expire or a leader to be elected.
 pub(crate) const THREADS: &str = "6";
 
-/// Terminates a test program that hangs, so that the others still run. It allows each program 30 minutes, because
-/// those with `--all` take long.
-const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "1800"];
+/// Terminates a test program that hangs, so that the others still run. It allows each program 75 minutes: with
+/// `--all`, three of them share the cores, and one builds the library with sanitizers.
+const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
 
 /// The etcd that the tests use.
 pub(crate) struct Etcd {

@@ -55,10 +55,11 @@ pub(super) struct Checks {
 fn url(text: &str) -> Result<Uri, String> {
     let uri: Uri = text.parse().map_err(|error| format!("{error}"))?;
     // `Uri` takes an invalid port for none, and drops everything after `#`.
-    let after_host = uri.authority().and_then(|all| all.as_str().rsplit(['@', ']']).next()).unwrap_or_default();
-    let has_invalid_port = after_host.contains(':') && uri.port_u16().is_none();
-    if has_invalid_port || text.split_once('#').is_some_and(|(_, dropped)| dropped.contains('@')) {
-        return Err("the port must be a number up to 65535, and / ? # in a password must be %2F %3F %23".to_owned());
+    let address = uri.authority().and_then(|all| all.as_str().rsplit('@').next()).unwrap_or_default();
+    let port = uri.port().map(|port| format!(":{}", port.as_str())).unwrap_or_default();
+    let is_valid = uri.host().is_none_or(|host| !host.is_empty() && address == format!("{host}{port}"));
+    if !is_valid || text.split_once('#').is_some_and(|(_, dropped)| dropped.contains('@')) {
+        return Err("the host or the port is invalid; in a password, write / ? # as %2F %3F %23".to_owned());
     }
     match (uri.scheme_str(), uri.host(), uri.port_u16()) {
         (Some("http" | "https"), Some(_), _) | (Some("tcp"), Some(_), Some(_)) => Ok(uri),
@@ -80,9 +81,12 @@ impl Checks {
         }
         let uses_tls = uri.as_ref().is_some_and(|uri| uri.scheme_str() == Some("https"));
         let refused = |why: String| {
-            let why = why.strip_prefix("tls.ca: ").unwrap_or(&why);
-            Error::new(ErrorKind::InvalidArgument, "register").with_detail(format!("--check-cacert: {why}"))
+            let why = why.replace("tls.ca", "--check-cacert");
+            Error::new(ErrorKind::InvalidArgument, "register").with_detail(why)
         };
+        if self.check_cacert.is_some() && !uses_tls {
+            return Err(refused("--check-cacert needs an https URL".to_owned()).into());
+        }
         let tls = uses_tls.then(|| https::connector(self.check_cacert.as_deref())).transpose().map_err(refused)?;
         let targets = Arc::new((uri, tls, command));
         let check = HealthCheck::new(move || {

@@ -28,6 +28,11 @@ impl Spawner {
             _ => Err(error),
         });
         let name = program.command.first().map(|name| name.to_string_lossy()).unwrap_or_default();
+        // A whole command line in one word may contain secrets.
+        let name = name
+            .split_once(' ')
+            .filter(|_| name.contains(['=', '@']) || name.contains(" -"))
+            .map_or_else(|| name.to_string(), |(first, _)| format!("{first} ***"));
         started.map_err(|error| match error.kind() {
             io::ErrorKind::NotFound => Report::NotStarted { code: 127, why: format!("{name}: command not found") },
             _ => Report::NotStarted { code: 126, why: format!("{name}: cannot be started: {error}") },

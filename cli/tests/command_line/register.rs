@@ -151,7 +151,8 @@ async fn an_https_check_accepts_a_self_signed_certificate_that_is_given_as_the_c
 #[tokio::test]
 async fn an_invalid_check_url_is_refused_without_its_secrets() {
     let shell = Shell::open().await;
-    let ports = ["http://h.invalid:80800/", "http://h.invalid:808o", "https://h.invalid:/", "http://[::1]:x/"];
+    let ports =
+        ["http://h.invalid:80800/", "http://h.invalid:808o", "https://h.invalid:/", "http://[::1]8080/", "http://:1"];
     let secrets =
         ["http://u.invalid:s3cret#x@h/", "http://u.invalid:1#s3cret@h", "redis://:s3cret@h", "h:1/?token=s3cret"];
     for url in ports.iter().chain(&secrets) {

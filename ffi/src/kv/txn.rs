@@ -168,7 +168,8 @@ pub extern "C" fn gocore_etcd_kv_txn(
     })
 }
 
-/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held.
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
+/// is gocore_etcd_lock_token.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
 /// waits. Errors: none. Since 0.3.
@@ -177,7 +178,8 @@ pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *
     getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().peek().held.guard()))
 }
 
-/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held.
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
+/// `number` is gocore_etcd_leadership_token.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
 /// never waits. Errors: none. Since 0.3.
@@ -211,6 +213,10 @@ fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<T
     let mut plan = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
         plan = match one.target {
+            // With 0, the condition would hold as soon as the lock is lost.
+            GOCORE_ETCD_TARGET_GUARD if one.number <= 0 => {
+                return Err(invalid(op, "txn.compares.number", "must be the fencing token of the guard"));
+            }
             GOCORE_ETCD_TARGET_GUARD => {
                 plan.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
             }

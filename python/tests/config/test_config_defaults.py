@@ -288,7 +288,7 @@ def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager,
     settings.read()
     with pytest.raises(InvalidArgumentError, match=r"Service\.db\.host has its value from the environment"):
         settings.write(Service(_env_file=file, port=4))
-    with pytest.raises(InvalidArgumentError, match="would store the password"):
+    with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key password"):
         settings.update(lambda newest: newest.replicas.append(newest.db.model_copy(update={"host": "b"})))
     settings.update(lambda newest: setattr(newest.db, "host", "here"))
     settings.write(Service(_env_file=file))
@@ -307,7 +307,7 @@ class Tenants(pydantic.BaseModel):
 def test_a_copy_of_an_overridden_section_is_refused_only_for_its_secret(manager, place):
     place.write("tenants: {}")
     settings = manager(Tenants, overrides={"tenants": {"a": {"sort_key": "name", "stripe": "hush"}}})
-    with pytest.raises(InvalidArgumentError, match="would store the stripe"):
+    with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key stripe"):
         settings.update(lambda newest: newest.tenants.update(b=newest.tenants["a"]))
     settings.update(lambda newest: newest.tenants.update(b=Tenant(sort_key="name")))
     assert FileSource(place.path, "app").load()["tenants.b.sort_key"] == "name"
@@ -320,7 +320,7 @@ class Links(pydantic.BaseModel):
 def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(manager, place, caplog, until):
     place.write("links: {}")
     settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@HOST:443/"}}})
-    with pytest.raises(InvalidArgumentError, match="would store the url"):
+    with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key url"):
         settings.update(lambda newest: newest.links.update(b=newest.links["a"]))
     settings.update(lambda newest: newest.links.clear())
     until(lambda: "a removed value stays" in caplog.text)
@@ -329,7 +329,7 @@ def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_log
 def test_a_url_with_a_password_is_a_secret_under_any_key(manager, place):
     place.write("links: {}")
     settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@host/"}}})
-    with pytest.raises(InvalidArgumentError, match="would store the mirror"):
+    with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key mirror"):
         settings.update(lambda newest: newest.links["a"].update(mirror=newest.links["a"]["url"]))
 
 
@@ -343,3 +343,13 @@ def test_none_for_an_overridden_map_is_logged(manager, place, caplog, until):
     settings.read()
     settings.write(OptionalLabels())
     until(lambda: "a removed value stays" in caplog.text)
+
+
+@pytest.mark.parametrize("secret", ["host=db password = hush", "Name=a;AccountKey=hush", "pg://u:hush@db/x"])
+@pytest.mark.parametrize("as_key", [False, True])
+def test_a_connection_string_is_neither_copied_nor_made_a_key(manager, place, secret, as_key):
+    place.write("other: {}")
+    settings = manager({"dsn": "", "other": {}}, overrides={"dsn": secret})
+    with pytest.raises(InvalidArgumentError, match="would store a secret") as refused:
+        settings.update(lambda newest: newest["other"].update({secret: 1} if as_key else {"copy": secret}))
+    assert "hush" not in str(refused.value)

@@ -91,6 +91,25 @@ def test_the_command_of_a_failed_subprocess_is_not_logged(client, caplog, until)
     assert "s3cret" not in caplog.text
 
 
+FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
+
+
+@pytest.mark.parametrize(
+    ("result", "reason"),
+    [
+        (RuntimeError(f"redis: {FAILED}"), "redis: Command '***' returned non-zero exit status 3"),
+        (RuntimeError(repr(FAILED)), "RuntimeError: CalledProcessError(***"),
+        (FileNotFoundError(2, "No such file", "ping -a s3cret"), "No such file: 'ping ***'"),
+        (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
+        (subprocess.CompletedProcess(["ping", "s3cret"], 3), "its command exited with 3"),
+    ],
+)
+def test_the_reason_names_the_error_and_no_command(client, caplog, until, result, reason):
+    with client.register(INSTANCE, check=lambda: result, check_interval=3600, timeout=60):
+        until(lambda: reason in caplog.text)
+    assert "s3cret" not in caplog.text
+
+
 def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):
     async def scenario(client):
         blocks, paused = threading.Event(), asyncio.Event()

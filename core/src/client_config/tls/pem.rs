@@ -1,6 +1,10 @@
 //! Reads PEM documents. Error messages never repeat content that could be a secret.
 
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+use std::time::Duration;
 
 use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
@@ -39,7 +43,7 @@ impl Pem {
             }
             Pem::File(path) => path,
         };
-        std::fs::read(path).map(Zeroizing::new).map_err(|error| match is_path(path) {
+        read_file(path).map_err(|error| match is_path(path) {
             true => format!("cannot read {}: {error}", path.display()),
             false => format!("is neither PEM text nor the path of a file that can be read: {error}"),
         })
@@ -54,6 +58,23 @@ impl Pem {
     pub(super) fn file_name(&self) -> Option<String> {
         self.file().filter(|path| is_path(path)).map(|path| path.display().to_string())
     }
+}
+
+/// Reads a file without its byte-order mark. A pipe without a writer is empty, and one with a writer may take 5 s.
+fn read_file(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
+    const INTERVAL: Duration = Duration::from_millis(10);
+    let mut file = File::options().read(true).custom_flags(libc::O_NONBLOCK).open(path)?;
+    let mut content = Zeroizing::new(Vec::new());
+    for _ in 0..500 {
+        match file.read_to_end(&mut content) {
+            Ok(_) => {
+                return Ok(Zeroizing::new(content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content).to_vec()));
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(INTERVAL),
+            Err(error) => return Err(error),
+        }
+    }
+    Err(io::ErrorKind::TimedOut.into())
 }
 
 /// Whether the "path" is PEM text instead of the name of a file.

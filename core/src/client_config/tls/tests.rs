@@ -9,3 +9,13 @@ fn a_relative_path_stays_the_path_of_one_file_and_pem_text_stays_text() {
     let text = Path::new("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
     assert!(matches!(Pem::from(text).with_absolute_paths(), Pem::File(same) if same == text));
 }
+
+#[test]
+fn a_byte_order_mark_is_skipped_and_a_pipe_without_a_writer_does_not_block() {
+    let directory = tempfile::tempdir().unwrap();
+    let (file, pipe) = (directory.path().join("file"), directory.path().join("pipe"));
+    std::fs::write(&file, "\u{feff}-----BEGIN").unwrap();
+    assert_eq!(*Pem::File(file).read().unwrap(), b"-----BEGIN");
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(Pem::File(pipe).read().unwrap().is_empty());
+}

@@ -104,10 +104,12 @@ impl FormerValues {
             let written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
             if let Some(Scalar { key, .. }) = written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
             {
+                let shown = |key: &'_ String| if contains_password(key) { "***".to_owned() } else { key.clone() };
                 let why = format!(
-                    "{:?} would store the {key} from an override, a flag, the environment, an overlay or a secret \
-                    default, which is never stored: give it another value, or load and save the source itself",
-                    path.join(".")
+                    "{:?} would store a secret (key {}) from an override, a flag, the environment, an overlay or a \
+                    secret default, which is never stored: give it another value, or load and save the source itself",
+                    path.iter().map(shown).collect::<Vec<_>>().join("."),
+                    shown(key)
                 );
                 return Err(Error::invalid(WRITE, "document", why));
             }
@@ -130,13 +132,7 @@ impl Scalar {
         let is_plural = |key: &str| fold(key).strip_suffix('s').is_some_and(is_singular);
         // `max_tokens` is a number.
         let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
-        is_singular(&fold(&self.key)) || is_among_secrets || self.contains_password()
-    }
-
-    /// Whether the string has the form of a URL or connection string with a password.
-    fn contains_password(&self) -> bool {
-        let has_user = self.text.split_once('@').is_some_and(|(user, _)| user.contains(':'));
-        has_user || ["password=", "pwd="].iter().any(|name| self.text.to_ascii_lowercase().contains(name))
+        is_singular(&fold(&self.key)) || is_among_secrets || contains_password(&self.text)
     }
 
     /// Whether this is the secret, or a URL that starts with it. A plain password counts only under the same key,
@@ -144,8 +140,18 @@ impl Scalar {
     fn repeats(&self, secret: &Self) -> bool {
         let is_repeated = |rest: &str| rest.is_empty() || secret.text.contains("://");
         self.text.strip_prefix(&secret.text).is_some_and(is_repeated)
-            && (secret.contains_password() || fold(&self.key) == fold(&secret.key))
+            && (contains_password(&secret.text) || fold(&self.key) == fold(&secret.key))
     }
+}
+
+/// Whether the string has the form of a URL or connection string with a password.
+fn contains_password(string: &str) -> bool {
+    let has_user = string.split_once('@').is_some_and(|(user, _)| user.contains(':'));
+    let is_secret = |name: &str| {
+        let name = name.trim_end().to_ascii_lowercase();
+        ["password", "pwd", "accountkey", "accesskey", "secret"].iter().any(|end| name.ends_with(end))
+    };
+    has_user || string.split('=').rev().skip(1).any(is_secret)
 }
 
 fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
@@ -167,8 +173,14 @@ fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {
     leaves(map).into_iter().flat_map(|(below, value)| scalars(&[path, &below].concat(), value)).collect()
 }
 
-/// The numbers and strings at any depth of the value at `path`.
+/// The numbers and strings at any depth of the value at `path`, and the keys that contain a password.
 fn scalars(path: &[String], value: &Value) -> Vec<Scalar> {
+    let keys = path.iter().filter(|key| contains_password(key));
+    let keys = keys.map(|key| Scalar { parent: String::new(), key: key.clone(), text: key.clone(), is_number: false });
+    keys.chain(values(path, value)).collect()
+}
+
+fn values(path: &[String], value: &Value) -> Vec<Scalar> {
     let key = |up: usize| path.iter().nth_back(up).cloned().unwrap_or_default();
     let scalar = |text, is_number| vec![Scalar { parent: key(1), key: key(0), text, is_number }];
     match value {

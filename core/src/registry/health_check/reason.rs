@@ -36,8 +36,12 @@ fn without_url_secrets(word: &str) -> String {
         let place = word.rsplit_once('@').filter(|(user, _)| user.contains([':', '/']));
         return place.map_or_else(|| word.to_owned(), |(_, place)| format!("{HIDDEN}@{place}"));
     };
-    // Passwords are not always escaped, so they may contain `/`, `?` and `@`.
-    let (user, rest) = rest.rsplit_once('@').map_or((String::new(), rest), |(_, rest)| (format!("{HIDDEN}@"), rest));
+    let (user, rest) = match rest.rsplit_once('@') {
+        None => (String::new(), rest),
+        // Passwords are not always escaped, so this `@` may end one, or belong to the path or the query.
+        Some((before, _)) if before.contains(['/', '?']) => return format!("{scheme}://{HIDDEN}"),
+        Some((_, rest)) => (format!("{HIDDEN}@"), rest),
+    };
     let place = rest.split_once('?').map_or(rest.to_owned(), |(place, _)| format!("{place}?{HIDDEN}"));
     format!("{scheme}://{user}{place}")
 }

@@ -33,7 +33,9 @@ fn a_new_reason_is_reported_but_not_without_limit() {
 fn a_reason_has_no_credentials() {
     for (reason, logged) in [
         ("GET http://h:80/health answered 404", "GET http://h:80/health answered 404"),
-        ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://***@db:5432/x today"),
+        ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://*** today"),
+        ("no postgres://app:s3@cret@db:5432/x", "no postgres://***@db:5432/x"),
+        ("http://h/?mail=a@b&sig=s3cret failed", "http://*** failed"),
         ("https://h/health?sig=s3cret&a=b failed", "https://h/health?*** failed"),
         ("no app:s3cret@tcp(db:3306)/x for me@example.org", "no ***@tcp(db:3306)/x for me@example.org"),
         ("app/s3cret@db:1521/x Pwd={s3;cret};Port=1", "***@db:1521/x Pwd=***;Port=1"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Final
 
 from gocore_etcd import _native
@@ -18,6 +19,10 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.shared.handlers import Runner
 
 OP: Final = "registry.register"
+_COMMAND: Final = re.compile(
+    r"(?s)(Command '|CalledProcessError\(|TimeoutExpired\(|CompletedProcess\(args=).*?(' (?:returned|died|timed) |\Z)"
+)
+_ARGUMENTS: Final = re.compile(r"(?s) .*")
 MAX_FAILURES: Final = 2**32 - 1
 
 
@@ -72,6 +77,9 @@ def failure_of(result: object) -> str | None:
         return f"it returned {result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
         return "it returned a tuple that starts with False"
+    # The result of `subprocess.run`, which is always a true value.
+    if type(result).__name__ == "CompletedProcess" and (code := getattr(result, "returncode", 0)):
+        return f"its command exited with {code}"
     if decision(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"
@@ -82,9 +90,13 @@ def raised(error: Exception) -> str:
     return f"it raised {_described(error)}"
 
 
-def _described(error: Exception) -> str:
-    message = str(error)
-    # The exceptions of subprocess quote the command, whose arguments may be secrets.
-    if command := getattr(error, "cmd", None):
-        message = message.replace(f"'{command}'", "'***'")
+def _described(error: BaseException) -> str:
+    # The message of a group only counts its members.
+    while isinstance(error, BaseExceptionGroup):
+        error = error.exceptions[0]
+    # The exceptions of subprocess quote the command, whose arguments may be secrets. Others may quote these exceptions.
+    message = _COMMAND.sub(r"\1***\2", str(error))
+    # A whole command line, if `shell=True` was forgotten.
+    if isinstance(error, OSError) and isinstance(error.filename, str):
+        message = message.replace(repr(error.filename), repr(_ARGUMENTS.sub(" ***", error.filename)))
     return f"{type(error).__name__}: {message}".encode(errors="replace").decode()

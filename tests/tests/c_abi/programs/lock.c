@@ -79,7 +79,14 @@ static void guarded_transaction(gocore_etcd_client *client)
     gocore_etcd_lock *lock = acquire(client, "c/guard");
     gocore_etcd_txn txn = GOCORE_ETCD_TXN_INIT;
     gocore_etcd_txn_result *result;
+    char *key = gocore_etcd_lock_guard_key(lock);
+    const gocore_etcd_compare without_token = {.target = GOCORE_ETCD_TARGET_GUARD, .key = key, .key_len = strlen(key)};
 
+    txn.compares = &without_token;
+    txn.compares_len = 1;
+    EXPECT(INVALID_ARGUMENT, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
+    gocore_etcd_string_free(key);
+    txn.compares_len = 0;
     txn.guard = lock;
     EXPECT(OK, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
     CHECK(gocore_etcd_txn_result_succeeded(result));
