@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 
-import pydantic
 import pytest
 
 from gocore_etcd import (
@@ -18,6 +17,8 @@ from gocore_etcd import (
     WrongContextError,
     config,
 )
+
+pydantic = pytest.importorskip("pydantic")
 
 
 @dataclass

@@ -4,12 +4,13 @@ import copy
 import dataclasses
 import pickle
 
-import pydantic
 import pytest
-from pydantic_settings import BaseSettings
 
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
 from support.app_settings import Settings
+
+pydantic = pytest.importorskip("pydantic")
+BaseSettings = pytest.importorskip("pydantic_settings").BaseSettings
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, place):
