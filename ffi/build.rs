@@ -1,4 +1,4 @@
-//! How the shared library is linked: its ABI number, and that it stays once it is loaded.
+//! How the shared library is linked: its ABI version, and that it is never unloaded.
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");
@@ -7,9 +7,9 @@ fn main() {
         println!("cargo:rustc-cdylib-link-arg=-Wl,-install_name,@rpath/libgocore_etcd.0.dylib");
     }
     if os == "linux" {
-        // The ABI's own number: 1 follows when a symbol is removed or changed, whatever the version of the crate.
+        // The ABI version. Change it to 1 when a symbol is removed or changed, whatever the version of the crate.
         println!("cargo:rustc-cdylib-link-arg=-Wl,-soname,libgocore_etcd.so.0");
-        // A library with threads cannot be unloaded: dlclose leaves it where it is.
+        // A library with threads cannot be unloaded: dlclose has no effect.
         println!("cargo:rustc-cdylib-link-arg=-Wl,-z,nodelete");
         // Debuggers, profilers and rpmbuild identify a library by its build id.
         println!("cargo:rustc-cdylib-link-arg=-Wl,--build-id=sha1");

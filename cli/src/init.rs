@@ -1,4 +1,4 @@
-//! What the first process of a container must do. The kernel drops the signals for which process 1 has no handler, and
+//! What process 1 of a container must do. The kernel drops the signals for which process 1 has no handler, and
 //! makes it the parent of every orphan. So process 1 only forwards signals and reaps, and a child does the work.
 
 use std::io;
@@ -7,14 +7,14 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{self, ExitStatus};
 
 use crate::failure::{self, Failure, Outcome};
-use crate::signals::{PASSED_ON, set_mask, set_of};
+use crate::signals::{FORWARDED, set_mask, set_of};
 
 /// As process 1, returns in a child and exits with the child's exit code. This process must have only one thread.
-pub(crate) fn fork_if_first() -> Outcome<()> {
+pub(crate) fn fork_if_process_1() -> Outcome<()> {
     if process::id() != 1 {
         return Ok(());
     }
-    let awaited = set_of(PASSED_ON.into_iter().chain([libc::SIGCHLD]));
+    let awaited = set_of(FORWARDED.into_iter().chain([libc::SIGCHLD]));
     let before = set_mask(libc::SIG_BLOCK, &awaited);
     // SAFETY: plain system calls. There is only one thread, so the child may do everything that this process may.
     let forked = unsafe {

@@ -107,7 +107,7 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
     let output = Output { json };
     // All forks must happen before a second thread starts.
     #[cfg(target_os = "linux")]
-    init::fork_if_first()?;
+    init::fork_if_process_1()?;
     match command {
         Command::Lock(arguments) => {
             let forked = watchdog::Forked::new(arguments.options()?)?;

@@ -10,7 +10,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::failure::{self, Failure, Outcome};
 
-pub(crate) const PASSED_ON: [i32; 6] =
+pub(crate) const FORWARDED: [i32; 6] =
     [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
 
 /// Whether this program has received SIGINT.
@@ -43,7 +43,7 @@ impl Signals {
             unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
         }
         let listen = |number: i32| signal(SignalKind::from_raw(number)).map(|signal| (number, signal));
-        let signals: Result<_, _> = PASSED_ON.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
+        let signals: Result<_, _> = FORWARDED.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
         signals.map(Self).map_err(|error| Failure::new(failure::OTHER, format!("signals: {error}")))
     }
 

@@ -17,7 +17,7 @@ use super::relay::{Group, Relay, SAME_SIGNAL, Target};
 use super::spawn::Spawner;
 use super::witness::Witness;
 use super::{Options, tree};
-use crate::signals::{PASSED_ON, block_all, set_of};
+use crate::signals::{FORWARDED, block_all, set_of};
 
 /// Timers stop while the machine is suspended, so the clock is compared at least this often.
 const MAX_WAIT: Duration = Duration::from_secs(1);
@@ -81,7 +81,7 @@ fn leave_group() -> Option<i32> {
 fn receive_signals(events: &Sender<Event>) {
     let mut signal = 0;
     // SAFETY: the pointers are valid.
-    while unsafe { libc::sigwait(&set_of(PASSED_ON), &raw mut signal) } == 0 {
+    while unsafe { libc::sigwait(&set_of(FORWARDED), &raw mut signal) } == 0 {
         let received_at = plan::now();
         let _ = events.send(Event::Signal(signal));
         thread::sleep(SAME_SIGNAL);

@@ -10,7 +10,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use crate::signals::{PASSED_ON, block_all, set_of};
+use crate::signals::{FORWARDED, block_all, set_of};
 
 /// How long the watchdog waits for a response, in case the witness was stopped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -44,7 +44,7 @@ impl Witness {
 
     /// Forgets the signals received so far. Async-signal-safe.
     pub(super) fn clear(&self) {
-        for signal in PASSED_ON {
+        for signal in FORWARDED {
             self.take(signal);
         }
     }

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use futures_util::Stream;
 use tokio::sync::Notify;
 
-use super::guard::caught;
+use super::panic_guard::caught;
 use super::runtime::Runtime;
 use crate::error::Result;
 use crate::sync::locked;

@@ -104,17 +104,17 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Un
         closed
     };
     let result = Arc::new(OnceLock::new());
-    let (background, queued, outcome) = (client.background.clone(), queue.clone(), result.clone());
-    let last = runtime.clone();
+    let (background, queue_to_wake, outcome) = (client.background.clone(), queue.clone(), result.clone());
+    let same_runtime = runtime.clone();
     let complete = move |closed: Result<()>| {
         // Calls in flight now call back, and no new ones begin.
         background.over.cancel();
         let rest = background.callbacks_ended();
         let report = move |_: Result<()>| {
             drop(outcome.set(closed));
-            queued.wake();
+            queue_to_wake.wake();
         };
-        Operation::start(&last, op, Limit::Never, CancelToken::new(), rest.map(Ok), report);
+        Operation::start(&same_runtime, op, Limit::Never, CancelToken::new(), rest.map(Ok), report);
     };
     Operation::start(&runtime, op, left(until), CancelToken::new(), close, complete);
     drop(runtime);

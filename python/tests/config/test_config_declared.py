@@ -18,7 +18,9 @@ from gocore_etcd import (
     config,
 )
 
-pydantic = pytest.importorskip("pydantic")
+# Its native module may be that of another interpreter, whose packages are on the path.
+pytest.importorskip("pydantic")
+import pydantic
 
 
 @dataclass

@@ -9,8 +9,10 @@ import pytest
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
 from support.app_settings import Settings
 
-pydantic = pytest.importorskip("pydantic")
-BaseSettings = pytest.importorskip("pydantic_settings").BaseSettings
+# Its native module may be that of another interpreter, whose packages are on the path.
+pytest.importorskip("pydantic")
+import pydantic
+from pydantic_settings import BaseSettings
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, place):

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 
-/// The length of one turn: short compared with disturbances of the machine, long compared with an operation.
+/// The length of one round of one side: short compared with disturbances of the machine, long compared with an operation.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// How long each operation of a round took.
@@ -52,7 +52,7 @@ impl Samples {
 }
 
 /// Measures all sides in turns, for `time` in total. The first round of each side is a warm-up and is not counted. Each
-/// turn starts with another side, so that no side always runs after the same one.
+/// pass starts with another side, so that no side always runs after the same one.
 pub(crate) async fn alternate<const N: usize>(
     what: &str,
     time: Duration,
@@ -70,12 +70,12 @@ pub(crate) async fn alternate_all(what: &str, time: Duration, sides: &mut [&mut 
         side.round(Instant::now() + ROUND).await.with_context(|| what.to_string())?;
     }
     let end = Instant::now() + time;
-    for turn in 0.. {
+    for pass in 0.. {
         if Instant::now() >= end {
             break;
         }
-        for place in 0..count {
-            let side = (turn + place) % count;
+        for offset in 0..count {
+            let side = (pass + offset) % count;
             let start = Instant::now();
             let round = sides[side].round(start + ROUND).await.with_context(|| what.to_string())?;
             all[side].time += start.elapsed();

@@ -47,7 +47,7 @@ fn a_loss_is_reported_only_after_entering_the_queue() {
     assert_eq!(status.state(), CandidacyState::Lost);
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Lost));
-    assert_eq!(status.state(), CandidacyState::Lost, "before it was counted");
+    assert_eq!(status.state(), CandidacyState::Lost, "before its position in the queue was known");
     assert!(state(&mut Seen::default(), &status).is_some(), "and that is not reported as a failure");
 }
 
