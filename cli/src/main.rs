@@ -128,9 +128,10 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
             })
         }
         Command::Register(arguments) => {
+            let check = arguments.health_check()?;
             let forked = watchdog::Forked::new(arguments.options())?;
             guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
-                arguments.run(client, supervisor).await
+                arguments.run(check, client, supervisor).await
             })
         }
         Command::TestServer(arguments) => {

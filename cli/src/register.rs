@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Client, Descriptor, RegisterOptions, Registration, RegistrationState};
+use gocore_etcd_core::{Client, Descriptor, HealthCheck, RegisterOptions, Registration, RegistrationState};
 
 use self::checks::Checks;
 use crate::failure::{Outcome, print_message};
@@ -69,12 +69,22 @@ impl Arguments {
         }
     }
 
-    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+    /// The health check that the flags ask for. Reads `--check-cacert`, so call it while signals still end the program.
+    pub(crate) fn health_check(&self) -> Outcome<Option<HealthCheck>> {
+        self.checks.clone().health_check()
+    }
+
+    pub(crate) async fn run(
+        self,
+        check: Option<HealthCheck>,
+        client: &Client,
+        supervisor: &mut Supervisor,
+    ) -> Outcome<ExitCode> {
         let metadata: BTreeMap<_, _> = self.metadata.into_iter().collect();
         let instance = Descriptor { name: self.name, id: self.id, address: self.address, metadata };
         let id = instance.id.clone();
         let options = RegisterOptions::default();
-        let registration = if let Some(check) = self.checks.health_check()? {
+        let registration = if let Some(check) = check {
             // A registration that fails is retried in the background, so the command keeps running.
             checks::show_log();
             client.register_checked_in_background(instance, self.ttl, options, check)?

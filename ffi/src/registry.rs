@@ -143,7 +143,10 @@ impl Options {
                 let why = match why.len() {
                     0 => "it returned false".to_owned(),
                     // The last word may be a URL that was cut before the `@` that marks its password.
-                    full if full >= MAX_WHY - 2 => format!("{} …", why.rsplit_once(' ').map_or("", |(kept, _)| kept)),
+                    full if full >= MAX_WHY - 2 => match why.rsplit_once("://") {
+                        Some((kept, url)) if !url.contains(' ') => format!("{kept}://…"),
+                        _ => why.into_owned(),
+                    },
                     _ => why.into_owned(),
                 };
                 let _blocked = BlockedSignals::new();

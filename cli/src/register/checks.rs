@@ -29,7 +29,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How much of a command's standard error is kept for the reason.
 const MAX_MESSAGE: u64 = 1024;
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub(super) struct Checks {
     /// Register only while this URL answers with a status of 200 to 299 (http://, https://), or accepts connections
     /// (tcp://HOST:PORT)

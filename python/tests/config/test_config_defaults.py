@@ -348,7 +348,9 @@ def test_none_for_an_overridden_map_is_logged(manager, place, caplog, until):
     until(lambda: "a removed value stays" in caplog.text)
 
 
-@pytest.mark.parametrize("secret", ["host=db password = hush", "Name=a;AccountKey=hush", "pg://u:hush@db/x"])
+@pytest.mark.parametrize(
+    "secret", ["host=db password = hush", "Name=a;AccountKey=hush", "pg://u:hush@db/x", "a:///?c=PWD%3Dhush"]
+)
 @pytest.mark.parametrize("as_key", [False, True])
 def test_a_connection_string_is_neither_copied_nor_made_a_key(manager, place, secret, as_key):
     place.write("other: {}")

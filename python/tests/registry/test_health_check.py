@@ -3,6 +3,7 @@
 import asyncio
 import itertools
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -89,6 +90,26 @@ def test_the_command_of_a_failed_subprocess_is_not_logged(client, caplog, until)
     with client.register(INSTANCE, check=check, check_interval=3600, timeout=60):
         until(lambda: "Command '***' returned non-zero exit status 3" in caplog.text)
     assert "s3cret" not in caplog.text
+
+
+@each_api
+def test_a_check_that_exits_has_failed_at_once(client, caplog, until):
+    with client.register(INSTANCE, check=lambda: sys.exit("down"), check_interval=3600, timeout=60):
+        until(lambda: "it raised SystemExit: down" in caplog.text)
+
+
+def test_a_check_that_awaits_a_cancelled_future_has_failed_at_once(run, caplog, until):
+    async def check():
+        future = asyncio.get_running_loop().create_future()
+        future.cancel()
+        await future
+
+    async def scenario(client):
+        async with client.register(INSTANCE, check=check, check_interval=3600, timeout=60):
+            pass
+
+    run(scenario)
+    until(lambda: "it raised CancelledError" in caplog.text)
 
 
 FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])

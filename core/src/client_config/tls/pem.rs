@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::Duration;
 
@@ -60,13 +60,16 @@ impl Pem {
     }
 }
 
-/// Reads a file without its byte-order mark. A pipe without a writer is empty, and one with a writer may take 5 s.
+/// Reads a file without its byte-order mark. Waits for a pipe only if it has a writer, and for at most 5 s.
 fn read_file(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     const INTERVAL: Duration = Duration::from_millis(10);
     let mut file = File::options().read(true).custom_flags(libc::O_NONBLOCK).open(path)?;
     let mut content = Zeroizing::new(Vec::new());
     for _ in 0..500 {
         match file.read_to_end(&mut content) {
+            Ok(_) if content.is_empty() && file.metadata()?.file_type().is_fifo() => {
+                return Err(io::Error::other("the pipe is empty; use a file, because it is read more than once"));
+            }
             Ok(_) => {
                 return Ok(Zeroizing::new(content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content).to_vec()));
             }
@@ -83,7 +86,11 @@ fn is_document(path: &Path) -> bool {
 }
 
 pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
+    // A bundle may be concatenated from files with byte-order marks, or without a line break at their end. It may also
+    // contain a key.
+    let lines = Zeroizing::new(String::from_utf8_lossy(pem).replace('\u{feff}', "\n"));
+    let lines = Zeroizing::new(lines.replace("----------BEGIN", "-----\n-----BEGIN"));
+    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(lines.as_bytes()).collect();
     match certificates {
         Ok(certificates) if certificates.is_empty() => Err("contains no certificate".to_string()),
         Ok(certificates) => Ok(certificates),

@@ -17,5 +17,12 @@ fn a_byte_order_mark_is_skipped_and_a_pipe_without_a_writer_does_not_block() {
     std::fs::write(&file, "\u{feff}-----BEGIN").unwrap();
     assert_eq!(*Pem::File(file).read().unwrap(), b"-----BEGIN");
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    assert!(Pem::File(pipe).read().unwrap().is_empty());
+    assert!(Pem::File(pipe).read().unwrap_err().contains("the pipe is empty"));
+}
+
+#[test]
+fn every_certificate_of_concatenated_files_is_read() {
+    let one = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
+    let bundle = format!("{one}{one}\n\u{feff}{one}\u{feff}{one}\n");
+    assert_eq!(super::pem::certificates(bundle.as_bytes()).unwrap().len(), 4);
 }

@@ -148,10 +148,10 @@ impl Scalar {
 fn contains_password(string: &str) -> bool {
     let has_user = string.split_once('@').is_some_and(|(user, _)| user.contains(':'));
     let is_secret = |name: &str| {
-        let name = name.trim_end().to_ascii_lowercase();
-        ["password", "pwd", "accountkey", "accesskey", "secret"].iter().any(|end| name.ends_with(end))
+        ["password", "pwd", "accountkey", "accesskey", "secret"].iter().any(|end| name.trim_end().ends_with(end))
     };
-    has_user || string.split('=').rev().skip(1).any(is_secret)
+    // A connection string may be an escaped part of a URL.
+    has_user || string.to_ascii_lowercase().replace("%3d", "=").split('=').rev().skip(1).any(is_secret)
 }
 
 fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {

@@ -63,7 +63,7 @@ class HealthCheck:
     def _run(self, request: _native.CheckRequest) -> Coroutine[None, None, None] | None:
         try:
             request.reply(failure_of(self._call()))
-        except Exception as error:  # noqa: BLE001
+        except (Exception, SystemExit) as error:  # noqa: BLE001
             request.reply(raised(error))
         return None
 
@@ -77,15 +77,15 @@ def failure_of(result: object) -> str | None:
         return f"it returned {result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
         return "it returned a tuple that starts with False"
-    # The result of `subprocess.run`, which is always a true value.
-    if type(result).__name__ == "CompletedProcess" and (code := getattr(result, "returncode", 0)):
+    # A process or the result of `subprocess.run`, which is always a true value.
+    if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
     if decision(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"
 
 
-def raised(error: Exception) -> str:
+def raised(error: BaseException) -> str:
     """Describe an exception of the function. The core removes credentials."""
     return f"it raised {_described(error)}"
 

@@ -25,6 +25,11 @@ class HealthCheck(health_check.HealthCheck):
                 async with limit:
                     result = await result
             request.reply(health_check.failure_of(result))
-        except Exception as error:  # noqa: BLE001
+        except asyncio.CancelledError as error:
+            if (task := asyncio.current_task()) is None or task.cancelling():
+                raise
+            # The function has awaited something else that was cancelled.
+            request.reply(health_check.raised(error))
+        except (Exception, SystemExit) as error:  # noqa: BLE001
             if not limit.expired():
                 request.reply(health_check.raised(error))
