@@ -22,7 +22,8 @@
 use std::time::Duration;
 
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorKind, Result, printable};
+use crate::kv_client::with_denied_range;
 pub use crate::kv_client::{KeyValue, Listing, PutOptions, PutResult};
 use crate::kv_client::{KvClient, Range, Txn, TxnResult};
 use crate::transport::CallKind;
@@ -145,7 +146,7 @@ impl Kv {
         let result = self.kv_client.clone().named("kv.commit").commit(txn, kind).await;
         let result = result.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
-            _ => error,
+            _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
         if refusal_means_lost && !result.succeeded {
             let error = Error::new(ErrorKind::Lost, "kv.commit").with_key(key);
@@ -158,8 +159,12 @@ impl Kv {
 /// How many keys of a refused transaction its error names.
 const MAX_NAMED_KEYS: usize = 4;
 
-fn denied_for_one_of(keys: &[Vec<u8>]) -> Error {
-    let named: Vec<_> = keys.iter().take(MAX_NAMED_KEYS).map(|key| crate::error::printable(key)).collect();
+fn denied_for_one_of(keys: &[(Vec<u8>, Vec<u8>)]) -> Error {
+    let name = |(key, end): &(Vec<u8>, Vec<u8>)| match end.is_empty() {
+        true => printable(key),
+        false => format!("{} up to {}", printable(key), printable(end)),
+    };
+    let named: Vec<_> = keys.iter().take(MAX_NAMED_KEYS).map(name).collect();
     let more = if keys.len() > MAX_NAMED_KEYS { " and more" } else { "" };
     let detail = format!("for at least one of the keys {}{more}; etcd does not say for which", named.join(", "));
     Error::new(ErrorKind::PermissionDenied, "kv.commit").with_detail(detail)

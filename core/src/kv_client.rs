@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use etcd_client::proto::{PbDeleteResponse, PbResponseHeader, PbTxnOpResponse, PbTxnResponse};
 
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorKind, Result, printable};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::{Call, CallKind, Transport};
@@ -161,7 +161,8 @@ impl KvClient {
     /// Reads a range with one request. Returns the id of the cluster too, or 0 if unknown.
     async fn read(&self, range: Range) -> Result<(Listing, u64)> {
         range.check(self.op)?;
-        let response = self.call(&range.to_get(), &range.key, CallKind::Read).await?;
+        let response = self.call(&range.to_get(), &range.key, CallKind::Read).await;
+        let response = response.map_err(|error| with_denied_range(error, &range.key, &range.end))?;
         let listing = Listing {
             revision: self.revision_of(response.header.as_ref())?,
             kvs: response.kvs.into_iter().map(KeyValue::from).collect(),
@@ -241,7 +242,8 @@ impl KvClient {
 
     async fn send_delete(&self, range: &Range, prev_kv: bool) -> Result<PbDeleteResponse> {
         range.check_delete(self.op)?;
-        self.call(&range.to_delete(prev_kv), &range.key, CallKind::Write).await
+        let response = self.call(&range.to_delete(prev_kv), &range.key, CallKind::Write).await;
+        response.map_err(|error| with_denied_range(error, &range.key, &range.end))
     }
 
     /// The caller sets `kind`, because only the caller knows whether the transaction may be sent twice.
@@ -307,4 +309,13 @@ fn next_limit(page: &[KeyValue]) -> u32 {
     let bytes: usize = page.iter().map(|kv| kv.key.len() + kv.value.len()).sum();
     let fitting = page.len().saturating_mul(PAGE_BYTES) / bytes.max(1);
     fitting.min(2 * page.len()).clamp(MIN_PAGE, MAX_PAGE) as u32
+}
+
+/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. The key
+/// of a prefix says enough.
+pub(crate) fn with_denied_range(error: Error, key: &[u8], end: &[u8]) -> Error {
+    if error.kind() != ErrorKind::PermissionDenied || end.is_empty() || Range::prefix(key).end == end {
+        return error;
+    }
+    error.with_addition(&format!("for the range from this key up to {}", printable(end)))
 }

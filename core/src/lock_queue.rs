@@ -49,6 +49,7 @@ pub use self::listing::{Contender, ContenderKind};
 pub(crate) use self::mode::Mode;
 pub(crate) use self::owner::Owner;
 use self::queue_entry::{Entered, QueueEntry};
+pub(crate) use self::withdrawal::Withdrawal;
 use self::withdrawal::Withdrawals;
 
 /// The state that the contenders of one client need. Clones share it.
@@ -113,6 +114,12 @@ impl ContenderQueue {
                 looked => return looked.map_err(|error| self.unless_closing(error, request)),
             }
         }
+    }
+
+    /// Makes `try_acquire` wait for a task that is about to withdraw a contender of `key`, until the result is dropped.
+    /// `name` must differ from that of every other contender.
+    pub(crate) fn announce_withdrawal(&self, key: &str, name: String) -> Withdrawal {
+        self.withdrawals.start(format!("{key}/"), name)
     }
 
     /// The current owner's key and value, whichever client wrote it. 1 request; more only if the prefix also has keys

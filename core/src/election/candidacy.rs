@@ -1,7 +1,7 @@
 //! Campaigning in the background, for services that keep running whether they lead or not.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -11,6 +11,7 @@ use self::status::{Changes, Status};
 use super::{Candidate, Leadership, MAX_PAUSE, MIN_PAUSE};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
+use crate::lock_queue::Withdrawal;
 use crate::time::Backoff;
 
 mod status;
@@ -51,8 +52,9 @@ pub struct Candidacy {
     status: Arc<watch::Sender<Status>>,
     changes: Changes,
     ended: CancellationToken,
-    /// Keeps the client alive.
-    _client: Client,
+    /// Set when this is dropped. The task shares it, so it lasts until the task has dropped its entry in the queue.
+    withdrawal: Arc<OnceLock<Withdrawal>>,
+    client: Client,
 }
 
 impl Client {
@@ -90,6 +92,8 @@ impl Client {
         let (status, ended) = (Arc::new(watch::Sender::new(Status::new())), CancellationToken::new());
         let (changes, resign_on_drop) = (Changes::of(&status), ResignOnDrop(status.clone()));
         let (client, end) = (self.clone(), ended.clone());
+        let withdrawal = Arc::new(OnceLock::new());
+        let withdrawal_of_task = Arc::clone(&withdrawal);
         // A cleanup task outlives the start of closing, so that it can report the end itself.
         self.tasks().spawn_cleanup(async move {
             let ResignOnDrop(status) = &resign_on_drop;
@@ -99,8 +103,10 @@ impl Client {
                 () = client.tasks().closing() => {}
                 () = campaign_and_lead(&client, &candidate, status) => {}
             }
+            drop(resign_on_drop);
+            drop(withdrawal_of_task);
         });
-        Ok(Candidacy { key, status, changes, ended, _client: self.clone() })
+        Ok(Candidacy { key, status, changes, ended, withdrawal, client: self.clone() })
     }
 }
 
@@ -218,6 +224,8 @@ impl Candidacy {
 
 impl Drop for Candidacy {
     fn drop(&mut self) {
+        let name = format!("{:p}", self.withdrawal);
+        self.withdrawal.get_or_init(|| self.client.contender_queue().announce_withdrawal(&self.key, name));
         // If the caller holds another reference to this leadership, it stays until that is dropped.
         let mut leadership = None;
         self.status.send_modify(|status| leadership = status.take_leadership());

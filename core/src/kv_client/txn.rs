@@ -252,21 +252,22 @@ impl Txn {
         }
     }
 
-    /// Adds the different keys of its conditions and operations to `keys`, until there are `max`.
-    pub(crate) fn collect_keys(&self, keys: &mut Vec<Vec<u8>>, max: usize) {
-        let add = |keys: &mut Vec<Vec<u8>>, key: &Vec<u8>| {
-            if keys.len() < max && !keys.contains(key) {
-                keys.push(key.clone());
+    /// Adds the different keys of its conditions and operations to `keys`, until there are `max`. Each comes with the
+    /// end of its range, which is empty for a single key.
+    pub(crate) fn collect_keys(&self, keys: &mut Vec<(Vec<u8>, Vec<u8>)>, max: usize) {
+        let add = |keys: &mut Vec<(Vec<u8>, Vec<u8>)>, key: &[u8], end: &[u8]| {
+            if keys.len() < max && !keys.iter().any(|known| known.0 == key && known.1 == end) {
+                keys.push((key.to_vec(), end.to_vec()));
             }
         };
         for op in self.then.iter().chain(&self.otherwise) {
             match op {
-                Op::Put { key, .. } => add(keys, key),
-                Op::Get(range) | Op::Delete(range) => add(keys, &range.key),
+                Op::Put { key, .. } => add(keys, key, &[]),
+                Op::Get(range) | Op::Delete(range) => add(keys, &range.key, &range.end),
                 Op::Txn(txn) => txn.collect_keys(keys, max),
             }
         }
-        self.compares.iter().for_each(|compare| add(keys, &compare.key));
+        self.compares.iter().for_each(|compare| add(keys, &compare.key, &compare.end));
     }
 
     pub(crate) fn into_request(self) -> TxnRequest {

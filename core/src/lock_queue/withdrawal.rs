@@ -33,7 +33,7 @@ pub(super) enum Presence {
 pub(super) struct Withdrawals(Arc<Mutex<HashMap<String, HashMap<String, CancellationToken>>>>);
 
 /// A withdrawal that is in progress until this value is dropped.
-pub(super) struct Withdrawal {
+pub(crate) struct Withdrawal {
     all: Withdrawals,
     queue: String,
     key: String,
@@ -48,9 +48,12 @@ impl Withdrawals {
 
     /// Waits for the withdrawals from `queue` that are in progress now.
     pub(super) async fn finished(&self, queue: &str) {
-        let pending: Vec<_> = locked(&self.0).get(queue).into_iter().flat_map(HashMap::values).cloned().collect();
-        for withdrawal in pending {
-            withdrawal.cancelled().await;
+        // Twice, because one that was only announced starts the real one as it ends.
+        for _ in 0..2 {
+            let pending: Vec<_> = locked(&self.0).get(queue).into_iter().flat_map(HashMap::values).cloned().collect();
+            for withdrawal in pending {
+                withdrawal.cancelled().await;
+            }
         }
     }
 }

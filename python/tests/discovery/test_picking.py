@@ -112,6 +112,23 @@ def test_the_caller_adds_a_rule_for_failures(view, three, rule, error, is_avoide
         view.call(failure_if=503)
 
 
+def test_blocks_that_share_one_call_each_report_their_own_instance(view, three):
+    call = view.call()
+
+    def block():
+        with call as instance:
+            yield instance
+
+    first, second = block(), block()
+    failed, healthy = next(first), next(second)
+    with pytest.raises(ConnectionResetError):
+        first.throw(ConnectionResetError())
+    assert next(second, None) is None
+    picked = shares(6, view.pick)
+    assert (failed.id in picked, healthy.id in picked) == (False, True)
+    assert len(picked) == len(three) - 1
+
+
 def wrapped(error, cause):
     error.__cause__ = cause
     return error

@@ -135,7 +135,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
 
 #[tokio::test]
 async fn a_refused_transaction_blames_no_permitted_key() {
-    use gocore_etcd_core::{Compare, Op, Txn};
+    use gocore_etcd_core::{Compare, Op, Range, Txn};
 
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let mut auth = server.client().await.auth_client();
@@ -158,4 +158,14 @@ async fn a_refused_transaction_blames_no_permitted_key() {
     }
     let error = client.kv().commit(Txn::new().then(forbidden())).await.expect_err("refused");
     assert_eq!(error.key(), Some("/ledger/1"));
+
+    let (kv, range) = (client.kv(), || Range::between("/orders/1", "/z"));
+    for error in [
+        kv.commit(permitted().when(Compare::absent("/orders/1").until("/z"))).await.expect_err("refused"),
+        kv.commit(Txn::new().then(Op::Delete(range()))).await.expect_err("refused"),
+        kv.list(range()).await.expect_err("refused"),
+        kv.delete(range()).await.expect_err("refused"),
+    ] {
+        assert!(error.to_string().contains("up to /z"), "{error}");
+    }
 }

@@ -41,6 +41,21 @@ async fn a_candidacy_waits_with_its_place_leads_and_resigns() {
 }
 
 #[tokio::test]
+async fn a_try_succeeds_right_after_a_candidacy_was_dropped_at_any_step_of_its_campaign() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    for round in 0..40 {
+        let candidacy = client.candidacy("k", "dropped", TTL).expect("candidacy");
+        for _ in 0..round % 8 {
+            client.kv().get("/other").await.expect("get");
+        }
+        drop(candidacy);
+        let leadership = client.try_campaign("k", "next", TTL).await.expect("try");
+        leadership.unwrap_or_else(|| panic!("refused in round {round}")).resign().await.expect("resign");
+    }
+}
+
+#[tokio::test]
 async fn a_candidacy_that_is_resigned_or_dropped_while_it_waits_leaves_the_queue() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);

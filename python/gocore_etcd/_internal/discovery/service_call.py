@@ -6,6 +6,7 @@ import errno
 import logging
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._errors import EtcdError, UnavailableError
@@ -45,25 +46,35 @@ class ServiceCall:
         self._view = view
         self._begin = begin
         self._rule = None if failure_if is None else as_function(failure_if)
-        self._call: _native.ServiceCall | None = None
-        self._earlier: BaseException | None = None
+        self._blocks: list[tuple[int, _native.ServiceCall, BaseException | None]] = []
+        """The blocks that use this object now, in several tasks or threads: the id of the frame with the ``with``
+        statement, its call, and the exception that was being handled before it."""
 
     def __enter__(self) -> Descriptor:
-        self._earlier = sys.exception()
-        self._call = self._begin()
-        if self._call is None:
-            op, key = "discovery.call", self._view._native.key  # noqa: SLF001
-            message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
-            raise UnavailableError(message, op=op, key=key, retryable=True)
-        return self._call.instance()
+        return self._enter(calling_frame())
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        call, self._call = self._call, None
-        earlier, self._earlier = self._earlier, None
+        self._exit(calling_frame(), error)
+
+    def _enter(self, frame: int) -> Descriptor:
+        call = self._begin()
         if call is None:
+            op, key = "discovery.call", self._view._native.key  # noqa: SLF001
+            message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
+            raise UnavailableError(message, op=op, key=key, retryable=True)
+        self._blocks.append((frame, call, sys.exception()))
+        return call.instance()
+
+    def _exit(self, frame: int, error: BaseException | None) -> None:
+        blocks = self._blocks.copy()
+        if not blocks:
             return
+        # An ExitStack enters and exits in different frames.
+        _, call, earlier = block = next((each for each in reversed(blocks) if each[0] == frame), blocks[-1])
+        with suppress(ValueError):
+            self._blocks.remove(block)
         if error is None:
             call.report(succeeded=True)
         elif any(map(is_failure, causes(error, earlier))) or any(map(self._breaks_rule, members(error))):
@@ -79,12 +90,17 @@ class ServiceCall:
             return False
 
     async def __aenter__(self) -> Descriptor:
-        return self.__enter__()
+        return self._enter(calling_frame())
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self.__exit__(kind, error, trace)
+        self._exit(calling_frame(), error)
+
+
+def calling_frame() -> int:
+    """Return the id of the frame that has called this function's caller."""
+    return id(sys._getframe(2))  # noqa: SLF001
 
 
 def as_function(rule: FailureRule) -> Callable[[Exception], object]:
