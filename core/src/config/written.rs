@@ -301,10 +301,20 @@ impl WrittenMap {
     /// Makes a string of each value whose default is a string, as it was written. For programs without types of their own.
     pub(crate) fn expect_strings_of(&mut self, defaults: &Map) {
         for (key, default) in defaults {
-            if let Some(value) = self.entries.get_mut(key) {
+            if let Some(value) = self.key_for(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
                 value.expect_string_of(default);
             }
         }
+    }
+
+    /// The key of this map for a field of `defaults`. In the items of lists, which are not merged, it may differ in
+    /// case, `_` and `-`.
+    pub(crate) fn key_for(&self, field: &str, defaults: &Map) -> Option<String> {
+        if self.entries.contains_key(field) {
+            return Some(field.to_owned());
+        }
+        let field = fold(field);
+        self.entries.keys().find(|key| !defaults.contains_key(*key) && fold(key) == field).cloned()
     }
 }
 

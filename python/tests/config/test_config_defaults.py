@@ -358,3 +358,23 @@ def test_a_connection_string_is_neither_copied_nor_made_a_key(manager, place, se
     with pytest.raises(InvalidArgumentError, match="would store a secret") as refused:
         settings.update(lambda newest: newest["other"].update({secret: 1} if as_key else {"copy": secret}))
     assert "hush" not in str(refused.value)
+
+
+SERVERS = {"servers": [{"max_conns": 1, "version": "1"}]}
+
+
+def test_names_in_list_items_match_in_any_spelling(manager, place):
+    place.write("servers: [{max-conns: 5, Version: 1.10, other: x}]")
+    assert manager(SERVERS).read() == {"servers": [{"max-conns": 5, "Version": "1.10", "other": "x"}]}
+    settings = manager(SERVERS, strict=True)
+    assert settings.read() == {"servers": [{"max_conns": 5, "version": "1.10", "other": "x"}]}
+    settings.update(lambda newest: newest["servers"][0].update(max_conns=6))
+    assert FileSource(place.path, "app").load()["servers"] == [{"max-conns": 6, "Version": 1.1, "other": "x"}]
+    assert settings.read() == {"servers": [{"max_conns": 6, "version": "1.10", "other": "x"}]}
+
+
+@pytest.mark.parametrize(("item", "strict"), [("{max-conns: 80a}", True), ("{Version: {a: 1}}", False)])
+def test_a_wrong_value_in_a_list_item_is_refused_in_any_spelling(manager, place, item, strict):
+    place.write(f"servers: [{item}]")
+    with pytest.raises(MalformedError, match=r"servers\[0\]"):
+        manager(SERVERS, strict=strict).read()

@@ -31,7 +31,7 @@ impl Mismatches {
 
     fn add_entries(&mut self, above: &str, map: &WrittenMap, defaults: &Map, strict: bool) {
         for (key, default) in defaults {
-            if let Some(value) = map.entries.get(key) {
+            if let Some(value) = map.key_for(key, defaults).and_then(|key| map.entries.get(&key)) {
                 self.add(&format!("{above}{key}"), value, default, strict);
             }
         }
@@ -66,10 +66,12 @@ impl Mismatches {
 }
 
 /// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
+/// Keys get the spelling of the defaults.
 pub(super) fn convert(map: &mut WrittenMap, defaults: &Map) {
     for (key, default) in defaults {
-        if let Some(value) = map.entries.get_mut(key) {
-            convert_value(value, default);
+        if let Some(mut value) = map.key_for(key, defaults).and_then(|key| map.entries.remove(&key)) {
+            convert_value(&mut value, default);
+            map.entries.insert(key.clone(), value);
         }
     }
 }
