@@ -17,9 +17,9 @@ const COPIES_VALUES: &str = "has values from an override, a flag, the environmen
     which are never stored: change it where it is set, or write a list without these values";
 const DROPS_HIDDEN_ITEMS: &str = "is set by an override, a flag, the environment or an overlay, and writing it would \
     delete the stored items that this hides: change it where it is set, or load and save the source itself";
-const AMBIGUOUS: &str = "has stored fields or items that the program does not know, and it is not clear where they \
-    belong after this change: change one item at a time, remove and add items in separate writes, or load and save the \
-    source itself";
+const AMBIGUOUS: &str = "has stored fields or items that the program does not know, or has read in another spelling, \
+    and it is not clear where they belong after this change: change one item at a time, remove and add items in \
+    separate writes, or load and save the source itself";
 
 /// The values that a program changes. Values that it does not change stay as others have stored them.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub struct Edit {
 /// A leaf that the program changes, in its own spelling.
 #[derive(Clone, Debug)]
 pub(super) struct LeafEdit {
-    change: Change,
+    pub(super) change: Change,
     /// Whether the program had no such entry before. Then a similar stored one is another entry.
     is_new: bool,
     /// The list that the program had there, if it changes one.
@@ -49,6 +49,14 @@ pub(super) struct LeafEdit {
 }
 
 impl LeafEdit {
+    /// Whether this new entry would overwrite a stored one that the program has read under another spelling, and keeps.
+    pub(super) fn replaces_other_spelling(&self, before: &Map, wanted: &Map, stored: &Map) -> bool {
+        let (place, now) = locate(stored, &self.change.path, true);
+        let is_same_entry =
+            |read: &[String]| value_at(wanted, read).is_some() && locate(stored, read, false).0 == place;
+        self.is_new && now.is_some() && find(before, &self.change.path).is_some_and(|(read, _)| is_same_entry(&read))
+    }
+
     /// The path, if the value is removed.
     pub(super) fn removed(&self) -> Option<&[String]> {
         self.change.value.is_none().then_some(&self.change.path)
@@ -161,6 +169,9 @@ fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMa
         (Value::Map(item), Value::Map(before), Value::Map(stored)) => {
             let mut merged = stored.clone();
             for leaf in leaf_edits(before, item) {
+                if leaf.replaces_other_spelling(before, item, stored) {
+                    return Err(Ambiguous);
+                }
                 let (place, now) = locate(stored, &leaf.change.path, leaf.is_new);
                 set(&mut merged, &place, with_unknown_fields(&leaf, now, written)?.as_ref());
             }

@@ -314,7 +314,8 @@ impl WrittenMap {
             return Some(field.to_owned());
         }
         let field = fold(field);
-        self.entries.keys().find(|key| !defaults.contains_key(*key) && fold(key) == field).cloned()
+        let is_unambiguous = |_: &&String| defaults.keys().filter(|other| fold(other) == field).count() == 1;
+        self.entries.keys().find(|key| fold(key) == field).filter(is_unambiguous).cloned()
     }
 }
 

@@ -378,3 +378,21 @@ def test_a_wrong_value_in_a_list_item_is_refused_in_any_spelling(manager, place,
     place.write(f"servers: [{item}]")
     with pytest.raises(MalformedError, match=r"servers\[0\]"):
         manager(SERVERS, strict=strict).read()
+
+
+@pytest.mark.parametrize("in_list", [False, True])
+def test_the_stored_spelling_cannot_be_added_beside_the_one_that_was_read(manager, place, in_list):
+    def document(env):
+        return {"job": [{"name": "a", "env": env}] if in_list else {"env": env}}
+
+    place.write(str(document({"HTTP_PROXY": "stored"})))
+    settings = manager(document({"http_proxy": ""}), strict=True)
+    assert settings.read() == document({"http_proxy": "stored"})
+    with pytest.raises(InvalidArgumentError, match="spelling"):
+        settings.write(document({"HTTP_PROXY": "upper", "http_proxy": "stored"}))
+    assert settings.read() == document({"http_proxy": "stored"})
+
+
+def test_a_name_that_matches_two_defaults_is_not_converted(manager, place):
+    place.write("users: [{UserId: 3}]")
+    assert manager({"users": [{"user_id": "x"}, {"userId": 1}]}).read() == {"users": [{"UserId": 3}]}

@@ -240,6 +240,11 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         } else {
             blind_leaf_edits(&given.document, wanted, &whole)
         };
+        if let Some(leaf) = changed.iter().find(|leaf| leaf.replaces_other_spelling(&given.document, wanted, &stored)) {
+            secrets?;
+            let why = format!("{:?} is stored already, and was read in another spelling", leaf.change.path.join("."));
+            return Err(Error::invalid(WRITE, "document", why));
+        }
         if settings.strict {
             changed.retain(|leaf| leaf.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
             changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
