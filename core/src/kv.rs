@@ -137,6 +137,7 @@ impl Kv {
     /// conditions and no alternative operations. Other conditions that do not hold are not an error:
     /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in
     /// either branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
+    /// A put under a lease also needs the permission for all other keys of that lease.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
         let kind = if txn.writes() { CallKind::Write } else { CallKind::Read };
         let refusal_means_lost = txn.refusal_means_lost();

@@ -164,6 +164,32 @@ async fn set_and_unset_change_one_value_and_destroy_nothing() {
 }
 
 #[tokio::test]
+async fn set_protects_a_malformed_value_as_any_other_and_keeps_its_names() {
+    let shell = Shell::open().await;
+    let stored = [
+        ("db.user", "a"),
+        ("db.password", "@secret"),
+        ("Max_Conns", "[1"),
+        ("log.org.app", r#"'debug # ["log","org.app"]"#),
+    ];
+    for (path, value) in stored {
+        shell.client.kv().put(shell.client.key(["config", "app", path]), value).await.unwrap();
+    }
+    let set = async |path, value| shell.run(&["config", "set", "app", path, value]).await;
+    for (path, value, why) in [("db", "{user: u}", "db.password would be lost"), ("maxConns", "2", "max_conns exists")]
+    {
+        let refused = set(path, value).await;
+        assert!(refused.code == 64 && refused.err.contains(why), "{refused:?}");
+    }
+    done(&set("log.org.app", "error").await);
+    done(&set("db", "{user: u, password: p}").await);
+    assert_eq!(shell.run(&["config", "get", "app"]).await.code, 65, "the last malformed value has stayed");
+    done(&set("max_conns", "2").await);
+    let expected = r#"{"db":{"password":"p","user":"u"},"log":{"org.app":"error"},"max_conns":2}"#;
+    assert_eq!(shell.run(&["config", "get", "app", "--json"]).await.out.trim(), expected);
+}
+
+#[tokio::test]
 async fn forty_values_that_are_set_at_once_are_all_stored() {
     let shell = Shell::open().await;
     let set = |number| shell.command(&["config", "set", "app", &format!("v{number}"), "1"]).spawn().unwrap();

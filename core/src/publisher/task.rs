@@ -224,7 +224,13 @@ impl Task {
         let is_refused = self.exclusive && !self.ownership.was_stored();
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
         let subject = self.shared.subject;
-        let what = subject.choose("another process has registered the same id", "another process has written the key");
+        let what = match is_refused {
+            // The other one may be of this process too.
+            true => subject.choose("the id is registered already", "the key exists already"),
+            false => {
+                subject.choose("another process has registered the same id", "another process has written the key")
+            }
+        };
         let address = address_of(subject, other);
         let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));
         let error = Error::new(kind, subject.op()).with_key(&self.shared.key).with_detail(why);

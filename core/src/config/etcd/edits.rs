@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::leaves::{Leaf, Leaves, Stored, malformed, may_be_nested, path_of};
-use super::plan;
 use super::{EtcdSource, Recorded, read};
+use super::{name, plan};
 use crate::config::document::Document;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
@@ -16,9 +16,9 @@ use crate::error::{Error, ErrorKind, Result, printable};
 pub enum Replaced {
     /// The configuration did not exist.
     NoConfiguration,
-    /// There was no readable value at the path.
+    /// There was no value at the path.
     NoValue,
-    /// The previous value.
+    /// The previous value; null if it was not valid YAML.
     Value(Written),
 }
 
@@ -188,12 +188,26 @@ impl Editor<'_> {
                 unreadable.extend(stored.leaves.get(key).map(|leaf| (key.clone(), leaf.clone())));
             }
         }
+        let stored = with_null_for_malformed(stored);
         let mut root = (*stored.readable(&self.0.prefix).written()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_written(root).leaves(op)?, &stored.leaves);
         leaves.extend(unreadable);
         Ok((leaves, result))
     }
+}
+
+/// Replaces each value that is not valid YAML by null, with the same names. So a change treats it as any other value.
+fn with_null_for_malformed(stored: &Stored) -> Stored {
+    let mut replaced = stored.clone();
+    for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
+        let text = String::from_utf8_lossy(&leaf.text);
+        let names = text.rfind(name::START).map_or("", |at| &text[at..]);
+        let named = Leaf::new(key, format!("null{names}").as_bytes(), leaf.mod_revision);
+        let null = if named.name.is_some() { named } else { Leaf::new(key, b"null", leaf.mod_revision) };
+        Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);
+    }
+    replaced
 }
 
 /// The stored keys that `document` lacks and that look like those of a nested configuration.

@@ -10,7 +10,7 @@ use crate::config::letter_case::lower;
 use crate::config::written::Written;
 use crate::config::yaml;
 
-const START: &str = " # [";
+pub(super) const START: &str = " # [";
 
 /// The keys that a stored text names. None if there is no such comment, or if it names another path.
 pub(super) fn read(path: &str, text: &str, value: &Written) -> Option<Vec<String>> {
