@@ -119,7 +119,7 @@ pub(crate) async fn run_under_memcheck(program: PathBuf, endpoints: Vec<String>,
     let run = move || {
         let mut command = Command::new("timeout");
         command.args(["500", "valgrind", "--quiet", "--error-exitcode=99", "--leak-check=full"]);
-        command.arg("--fair-sched=yes").args(args);
+        command.env("UNDER_MEMCHECK", "1").arg("--fair-sched=yes").args(args);
         // valgrind must not replace an `operator new` that the program defines.
         command.arg("--soname-synonyms=somalloc=nouserintercepts");
         command.arg(program).args(endpoints);

@@ -24,6 +24,8 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
     let (server, client) = server_and_client().await;
     let (kv, leases) = (client.kv().with_timeout(TIMEOUT), client.leases().with_timeout(TIMEOUT));
     kv.put("/k", "before").await.expect("put");
+    // The delete of `/k` may be applied after the thaw, before the last read.
+    kv.put("/unchanged", "").await.expect("put");
     let lease = leases.grant(Duration::from_secs(60)).await.expect("grant");
     server.freeze();
     let start_time = Instant::now();
@@ -53,7 +55,7 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
         server.thaw();
     };
     let default_timeout = client.kv();
-    let ((), waited) = tokio::join!(calls, default_timeout.get("/k"));
+    let ((), waited) = tokio::join!(calls, default_timeout.get("/unchanged"));
     assert!(waited.expect("a read that can wait is answered afterwards").is_some());
     client.kv().put("/k", "after").await.expect("the same client continues");
 }

@@ -69,6 +69,8 @@ static inline gocore_etcd_client *connect_with(char **argv, int32_t callbacks)
     config.callbacks = callbacks;
     /* Under valgrind's memcheck, everything takes fifty times as long. */
     config.dial_timeout_ms = 60000;
+    if (getenv("UNDER_MEMCHECK") != NULL)
+        config.request_timeout_ms = 60000;
     EXPECT(OK, gocore_etcd_client_connect(&config, &client, &err));
     CHECK(client != NULL);
     return client;

@@ -29,6 +29,8 @@ inline etcd::Config config_of(char **argv)
     config.endpoints = {argv[1]};
     // Under valgrind's memcheck, everything takes fifty times as long.
     config.dial_timeout = 60s;
+    if (std::getenv("UNDER_MEMCHECK") != nullptr)
+        config.request_timeout = 60s;
     return config;
 }
 
