@@ -11,7 +11,7 @@ pub(super) const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 const MAX_ATTEMPTS: u32 = 10;
 /// No process has a higher id (`PID_MAX_LIMIT` of Linux).
 const MAX_PID: i32 = 1 << 22;
-/// How many process ids after our own are tried first.
+/// How many process ids after our own are tried first, when there is no list of processes.
 const NEAR_PIDS: i32 = 1 << 16;
 
 /// Held by the tests that start processes or call [`kill_all`], which would kill and reap those of other tests.
@@ -62,12 +62,25 @@ fn descendants() -> Vec<i32> {
     if let Some(parents) = parents() {
         return below(own, &parents);
     }
-    if !has_child(libc::P_ALL, 0) {
-        return Vec::new();
+    nearest_children(own, |pid| has_child(libc::P_PID, pid), || has_child(libc::P_ALL, 0))
+}
+
+/// Finds children by trying process ids around `own`, in a range that doubles until it contains one.
+///
+/// Trying all ids takes many seconds on some kernels. So every round tries the near ids again, because an orphan may
+/// have become our child meanwhile, and the search stops when the last child was reaped.
+fn nearest_children(own: i32, is_child: impl Fn(i32) -> bool, has_children: impl Fn() -> bool) -> Vec<i32> {
+    // A child has a lower id than ours only if the ids have wrapped around.
+    let (mut before, mut after) = (0, NEAR_PIDS);
+    while has_children() {
+        let ids = (own - before).max(1)..=(own + after).min(MAX_PID);
+        let found = ids.filter(|pid| is_child(*pid)).collect::<Vec<_>>();
+        if !found.is_empty() || before >= MAX_PID {
+            return found;
+        }
+        (before, after) = (after, after * 2);
     }
-    let children = |from: i32, to: i32| (from..=to).filter(|pid| has_child(libc::P_PID, *pid)).collect::<Vec<_>>();
-    // Trying all ids takes about a second.
-    Some(children(own + 1, own + NEAR_PIDS)).filter(|near| !near.is_empty()).unwrap_or_else(|| children(1, MAX_PID))
+    Vec::new()
 }
 
 /// The processes below another one. Empty without a list of the machine's processes.
@@ -138,6 +151,31 @@ fn parents() -> Option<Vec<(i32, i32)>> {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
+    use super::{MAX_PID, NEAR_PIDS, nearest_children};
+
+    #[test]
+    fn without_proc_a_child_with_any_id_is_found() {
+        for (own, child) in [(7, 8), (7, MAX_PID), (30_000, 301), (MAX_PID, 2)] {
+            assert_eq!(nearest_children(own, |pid| pid == child, || true), [child]);
+        }
+    }
+
+    #[test]
+    fn without_proc_a_child_that_comes_or_goes_during_the_search_does_not_make_it_try_all_ids() {
+        for orphan in [None, Some(9)] {
+            let tried = Cell::new(0);
+            let is_child = |pid| {
+                tried.set(tried.get() + 1);
+                tried.get() > 100 && Some(pid) == orphan
+            };
+            let found = nearest_children(7, is_child, || tried.get() == 0 || orphan.is_some());
+            assert_eq!(found, Vec::from_iter(orphan));
+            assert!(tried.get() < 4 * NEAR_PIDS, "{tried:?}");
+        }
+    }
+
     #[test]
     fn everything_below_a_process_is_found_and_nothing_else() {
         let parents = [(1, 0), (7, 1), (12, 10), (10, 7), (11, 10), (13, 12), (20, 1), (21, 20)];
