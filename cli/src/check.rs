@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use gocore_etcd_core::{Client, Cmp, Compare, EndpointStatus, Error, ErrorKind, Op, Txn, known_server_problem};
 use serde::Serialize;
 
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::http::get;
 use crate::output::{Output, json};
 use crate::settings::{Connect, Settings};
@@ -46,7 +46,7 @@ struct Report {
     error: Option<String>,
 }
 
-pub(crate) async fn run(settings: &Settings, output: Output) -> Outcome<ExitCode> {
+pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCode> {
     let mut report = Report::default();
     let result = fill(&mut report, settings).await;
     report.error = result.as_ref().err().map(|failure| failure.why.clone());
@@ -66,7 +66,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> Outcome<ExitCode
 }
 
 /// Adds the findings to the report, until one step fails.
-async fn fill(report: &mut Report, settings: &Settings) -> Outcome<()> {
+async fn fill(report: &mut Report, settings: &Settings) -> CliResult<()> {
     report.prefix = settings.connect(Connect::Lazy).await?.prefix().to_owned();
     for endpoint in settings.endpoints()? {
         report.endpoints.push(examine(settings, endpoint).await?);
@@ -93,7 +93,7 @@ fn compare_clusters(endpoints: &mut [Endpoint]) {
     }
 }
 
-fn show(report: &Report, output: Output) -> Outcome<()> {
+fn show(report: &Report, output: Output) -> CliResult<()> {
     output.list(&report.endpoints, ["ENDPOINT", "VERSION", "LATENCY", "LEADER", "CLOCK", "PROBLEMS"], |it| {
         let latency = it.latency_ms.map_or(String::new(), |latency| format!("{latency:.1} ms"));
         let leader = it.is_leader.map_or("", |leads| if leads { "yes" } else { "no" });
@@ -107,7 +107,7 @@ fn show(report: &Report, output: Output) -> Outcome<()> {
 }
 
 /// Checks one member. Its problems are part of the result; only bad settings are an error.
-async fn examine(settings: &Settings, endpoint: String) -> Outcome<Endpoint> {
+async fn examine(settings: &Settings, endpoint: String) -> CliResult<Endpoint> {
     let mut found = Endpoint { endpoint: endpoint.clone(), ..Endpoint::default() };
     let client = match Client::connect(settings.client_config([endpoint.clone()])?).await {
         Ok(client) => client,
@@ -184,7 +184,7 @@ async fn clock_offset(endpoint: &str) -> Option<f64> {
 
 /// What the user may not do below the prefix. etcd checks the permissions for a transaction also if its condition does
 /// not hold, so nothing is written.
-async fn denied(client: &Client) -> Outcome<Vec<String>> {
+async fn denied(client: &Client) -> CliResult<Vec<String>> {
     let mut denied = Vec::new();
     let everything = client.below([]).limit(1).keys_only();
     if is_denied(client.kv().list(everything).await)? {
@@ -200,7 +200,7 @@ async fn denied(client: &Client) -> Outcome<Vec<String>> {
     Ok(denied)
 }
 
-fn is_denied<T>(result: Result<T, Error>) -> Outcome<bool> {
+fn is_denied<T>(result: Result<T, Error>) -> CliResult<bool> {
     match result {
         Ok(_) => Ok(false),
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(true),

@@ -5,7 +5,7 @@ use gocore_etcd_core::{Client, Descriptor, ServiceEventKind};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::failure::{Outcome, print_message};
+use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
 /// List the instances of a service
@@ -19,11 +19,11 @@ pub(crate) struct Arguments {
     watch: bool,
 }
 
-pub(crate) async fn services(client: &Client, output: Output) -> Outcome<()> {
+pub(crate) async fn services(client: &Client, output: Output) -> CliResult<()> {
     output.list(&client.services().await?, ["SERVICE"], |name| [name.clone()])
 }
 
-pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> Outcome<()> {
+pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<()> {
     let Arguments { name, watch } = arguments;
     if watch {
         return follow(client, &name, output).await;
@@ -39,7 +39,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     Ok(())
 }
 
-async fn follow(client: &Client, name: &str, output: Output) -> Outcome<()> {
+async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
     let mut watch = client.watch_service(name)?;
     loop {
         let event = watch.next().await?;

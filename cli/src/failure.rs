@@ -27,7 +27,7 @@ pub(crate) const LOST: u8 = 76;
 /// The user, the password or the user's permissions are wrong.
 pub(crate) const DENIED: u8 = 77;
 
-pub(crate) type Outcome<T> = Result<T, Failure>;
+pub(crate) type CliResult<T> = Result<T, Failure>;
 
 /// An exit code with its message.
 #[derive(Debug)]

@@ -6,11 +6,11 @@ use std::mem::MaybeUninit;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{self, ExitStatus};
 
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, CliResult, Failure};
 use crate::signals::{FORWARDED, set_mask, set_of};
 
 /// As process 1, returns in a child and exits with the child's exit code. This process must have only one thread.
-pub(crate) fn fork_if_process_1() -> Outcome<()> {
+pub(crate) fn fork_if_process_1() -> CliResult<()> {
     if process::id() != 1 {
         return Ok(());
     }

@@ -4,8 +4,8 @@ use clap::Args;
 use gocore_etcd_core::{Client, ContenderKind, ErrorKind, Leader};
 use serde_json::json;
 
-use crate::contenders;
-use crate::failure::{Outcome, print_message};
+use crate::failure::{CliResult, print_message};
+use crate::lock::contenders;
 use crate::output::Output;
 
 /// Show who leads an election, and the other candidates
@@ -19,7 +19,7 @@ pub(crate) struct Arguments {
     watch: bool,
 }
 
-pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> Outcome<()> {
+pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<()> {
     let Arguments { name, watch } = arguments;
     if watch {
         return follow(client, &name, output).await;
@@ -33,7 +33,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     contenders::print(ContenderKind::Election, candidates, output)
 }
 
-async fn follow(client: &Client, name: &str, output: Output) -> Outcome<()> {
+async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
     let mut observation = client.observe(name)?;
     loop {
         match observation.next().await {

@@ -5,21 +5,19 @@
 //! - `failure`: the exit codes, and error messages; `output`: tables and JSON; `stderr`: writes messages
 //! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
 //! - `watchdog`: runs a command and terminates all its processes, also if this program is killed
+//! - `lock`: the commands for locks and jobs, and `lead`
 //! - the other modules: one command each
 
 mod check;
 mod config;
-mod contenders;
 mod discover;
 mod escape;
 mod failure;
 mod http;
 #[cfg(target_os = "linux")]
 mod init;
-mod jobs;
 mod leader;
-mod list_locks;
-mod lock_and_lead;
+mod lock;
 mod output;
 mod register;
 mod settings;
@@ -37,7 +35,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use gocore_etcd_core::Client;
 
-use crate::failure::{Failure, Outcome};
+use crate::failure::{CliResult, Failure};
+use crate::lock::{jobs, lock_and_lead};
 use crate::output::Output;
 use crate::settings::{Connect, Settings};
 use crate::supervisor::Supervisor;
@@ -102,7 +101,7 @@ fn main() -> ExitCode {
     signals::reraise_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
 }
 
-fn run(arguments: Arguments) -> Outcome<ExitCode> {
+fn run(arguments: Arguments) -> CliResult<ExitCode> {
     let Arguments { settings, json, command } = arguments;
     let output = Output { json };
     // All forks must happen before a second thread starts.
@@ -111,26 +110,26 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
     match command {
         Command::Lock(arguments) => {
             let forked = watchdog::Forked::new(arguments.options()?)?;
-            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Lead(arguments) => {
             let forked = watchdog::Forked::new(arguments.options()?)?;
-            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Once(arguments) => {
             let forked = watchdog::Forked::new(arguments.options()?)?;
-            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Register(arguments) => {
             let check = arguments.health_check()?;
             let forked = watchdog::Forked::new(arguments.options())?;
-            guarded(&settings, arguments.connect(), forked, async |client, supervisor| {
+            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(check, client, supervisor).await
             })
         }
@@ -148,15 +147,19 @@ fn run(arguments: Arguments) -> Outcome<ExitCode> {
             clap_complete::generate(shell, &mut Arguments::command(), "gocore-etcd", &mut script);
             output::print(&String::from_utf8_lossy(&script)).map(|()| ExitCode::SUCCESS)
         }
-        Command::Config(arguments) => reading(&settings, async |client| config::run(client, arguments, output).await),
-        Command::Services => reading(&settings, async |client| discover::services(client, output).await.map(done)),
-        Command::Discover(arguments) => {
-            reading(&settings, async |client| discover::run(client, arguments, output).await.map(done))
+        Command::Config(arguments) => {
+            with_client(&settings, async |client| config::run(client, arguments, output).await)
         }
-        Command::Jobs(arguments) => reading(&settings, async |client| arguments.run(client, output).await.map(done)),
-        Command::Locks => reading(&settings, async |client| list_locks::run(client, output).await.map(done)),
+        Command::Services => with_client(&settings, async |client| discover::services(client, output).await.map(done)),
+        Command::Discover(arguments) => {
+            with_client(&settings, async |client| discover::run(client, arguments, output).await.map(done))
+        }
+        Command::Jobs(arguments) => {
+            with_client(&settings, async |client| arguments.run(client, output).await.map(done))
+        }
+        Command::Locks => with_client(&settings, async |client| lock::list::run(client, output).await.map(done)),
         Command::Leader(arguments) => {
-            reading(&settings, async |client| leader::run(client, arguments, output).await.map(done))
+            with_client(&settings, async |client| leader::run(client, arguments, output).await.map(done))
         }
     }
 }
@@ -166,7 +169,7 @@ fn done((): ()) -> ExitCode {
 }
 
 /// Runs a command that holds no lock, leadership or registration, so its client need not be closed.
-fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitCode>) -> Outcome<ExitCode> {
+fn with_client(settings: &Settings, work: impl AsyncFnOnce(&Client) -> CliResult<ExitCode>) -> CliResult<ExitCode> {
     settings.log();
     block_on(async {
         let client = settings.connect(Connect::Now).await?;
@@ -179,12 +182,12 @@ fn reading(settings: &Settings, work: impl AsyncFnOnce(&Client) -> Outcome<ExitC
 
 /// Runs a command that starts a program and holds something in etcd for it. Closes the client at the end, which
 /// releases what is left.
-fn guarded(
+fn with_supervisor(
     settings: &Settings,
     connect: Connect,
     forked: watchdog::Forked,
-    work: impl AsyncFnOnce(&Client, &mut Supervisor) -> Outcome<ExitCode>,
-) -> Outcome<ExitCode> {
+    work: impl AsyncFnOnce(&Client, &mut Supervisor) -> CliResult<ExitCode>,
+) -> CliResult<ExitCode> {
     // The thread inherits the mask, so signal handlers keep running on this one.
     let mask = signals::block_all();
     let _stderr = stderr::Background::start();
@@ -196,9 +199,9 @@ fn guarded(
         let result = work(&client, &mut supervisor).await;
         supervisor.finish().await;
         // After an error, such as a lock that was lost while etcd is unavailable, there is probably nothing to release.
-        let limit = if result.is_ok() { CLOSE_TIMEOUT } else { CLOSE_TIMEOUT_AFTER_ERROR };
+        let timeout = if result.is_ok() { CLOSE_TIMEOUT } else { CLOSE_TIMEOUT_AFTER_ERROR };
         // A signal does not interrupt this, because others would then wait for the TTL.
-        if let (Ok(_), Err(error)) = (&result, client.close_within(limit).await) {
+        if let (Ok(_), Err(error)) = (&result, client.close_within(timeout).await) {
             Failure::from(error).report();
         }
         result
@@ -208,7 +211,7 @@ fn guarded(
 }
 
 /// Runs a command on a runtime of one thread. Tasks of the client that are left at the end are dropped.
-fn block_on<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+fn block_on<T>(work: impl Future<Output = CliResult<T>>) -> CliResult<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::new(failure::OTHER, format!("no runtime: {error}")))?;
     runtime.block_on(Box::pin(work))

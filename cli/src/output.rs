@@ -6,7 +6,7 @@ use comfy_table::{Table, presets};
 use serde::Serialize;
 
 use crate::escape::{escape, escape_json};
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, CliResult, Failure};
 
 /// The chosen form of the output.
 #[derive(Clone, Copy, Debug)]
@@ -21,7 +21,7 @@ impl Output {
         entries: &[T],
         header: [&str; N],
         row: impl Fn(&T) -> [String; N],
-    ) -> Outcome<()> {
+    ) -> CliResult<()> {
         if self.json {
             return json(entries);
         }
@@ -37,25 +37,25 @@ impl Output {
     }
 
     /// Prints one event as a JSON value, or as a line of text.
-    pub(crate) fn event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> Outcome<()> {
+    pub(crate) fn event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> CliResult<()> {
         if self.json { json(event) } else { print(&format!("{}\n", escape(&line(event)))) }
     }
 }
 
 /// Prints a value as JSON on one line.
-pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Outcome<()> {
+pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> CliResult<()> {
     let text = serde_json::to_string(value).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
     json_text(&text)
 }
 
 /// Prints text that is already JSON, on one line.
-pub(crate) fn json_text(text: &str) -> Outcome<()> {
+pub(crate) fn json_text(text: &str) -> CliResult<()> {
     print(&(escape_json(text) + "\n"))
 }
 
 /// Prints text that the user has asked for, over several lines. A terminal gets no control characters; a file or
 /// another program gets exactly the text.
-pub(crate) fn text(text: &str) -> Outcome<()> {
+pub(crate) fn text(text: &str) -> CliResult<()> {
     if !io::stdout().is_terminal() {
         return print(text);
     }
@@ -64,7 +64,7 @@ pub(crate) fn text(text: &str) -> Outcome<()> {
 
 /// Writes text to standard output. If its reader has exited, as in `gocore-etcd locks | head -1`, this program exits
 /// silently, with the exit code of a program that SIGPIPE terminated.
-pub(crate) fn print(text: &str) -> Outcome<()> {
+pub(crate) fn print(text: &str) -> CliResult<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).map_err(|error| match error.kind() {
         io::ErrorKind::BrokenPipe => Failure::new(128 + 13, ""),

@@ -9,7 +9,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, Descriptor, HealthCheck, RegisterOptions, Registration, RegistrationState};
 
 use self::checks::Checks;
-use crate::failure::{Outcome, print_message};
+use crate::failure::{CliResult, print_message};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::Supervisor;
 use crate::watchdog::{Options, Program};
@@ -70,7 +70,7 @@ impl Arguments {
     }
 
     /// The health check that the flags ask for. Reads `--check-cacert`, so call it while signals still end the program.
-    pub(crate) fn health_check(&self) -> Outcome<Option<HealthCheck>> {
+    pub(crate) fn health_check(&self) -> CliResult<Option<HealthCheck>> {
         self.checks.clone().health_check()
     }
 
@@ -79,7 +79,7 @@ impl Arguments {
         check: Option<HealthCheck>,
         client: &Client,
         supervisor: &mut Supervisor,
-    ) -> Outcome<ExitCode> {
+    ) -> CliResult<ExitCode> {
         let metadata: BTreeMap<_, _> = self.metadata.into_iter().collect();
         let instance = Descriptor { name: self.name, id: self.id, address: self.address, metadata };
         let id = instance.id.clone();
@@ -104,7 +104,12 @@ impl Arguments {
 }
 
 /// Registers the instance. With `wait_for_etcd`, tries again while etcd is unavailable.
-async fn register(client: &Client, instance: Descriptor, ttl: Duration, wait_for_etcd: bool) -> Outcome<Registration> {
+async fn register(
+    client: &Client,
+    instance: Descriptor,
+    ttl: Duration,
+    wait_for_etcd: bool,
+) -> CliResult<Registration> {
     loop {
         match client.register(instance.clone(), ttl).await {
             Err(error) if wait_for_etcd && error.is_retryable() => print_message(&format!("trying again: {error}")),

@@ -9,7 +9,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::stderr::Stderr;
 
 /// The pause before etcd is tried again.
@@ -80,7 +80,7 @@ impl Settings {
         tracing_subscriber::fmt().with_max_level(level).with_writer(|| Stderr).with_ansi(false).init();
     }
 
-    pub(crate) async fn connect(&self, how: Connect) -> Outcome<Client> {
+    pub(crate) async fn connect(&self, how: Connect) -> CliResult<Client> {
         let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, Connect::Lazy));
         let Connect::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
         let mut last = None;
@@ -106,26 +106,26 @@ impl Settings {
     }
 
     /// Whether the connection to this endpoint is encrypted.
-    pub(crate) fn uses_tls(&self, endpoint: &str) -> Outcome<bool> {
+    pub(crate) fn uses_tls(&self, endpoint: &str) -> CliResult<bool> {
         Ok(endpoint.starts_with("https://") || !endpoint.contains("://") && self.tls()?.is_some())
     }
 
     /// The list of endpoints, from the flags or from `$ETCDCTL_ENDPOINTS`.
-    pub(crate) fn endpoints(&self) -> Outcome<Vec<String>> {
+    pub(crate) fn endpoints(&self) -> CliResult<Vec<String>> {
         let flags = (!self.endpoints.is_empty()).then(|| endpoint_flags().join(","));
-        let endpoints = given(flags, "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
+        let endpoints = flag_or_variable(flags, "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
         let endpoints = endpoints.split([',', ';']).map(|endpoint| endpoint.trim().to_owned());
         Ok(endpoints.filter(|endpoint| !endpoint.is_empty()).collect())
     }
 
-    pub(crate) fn client_config(&self, endpoints: impl IntoIterator<Item = String>) -> Outcome<ClientConfig> {
+    pub(crate) fn client_config(&self, endpoints: impl IntoIterator<Item = String>) -> CliResult<ClientConfig> {
         for name in UNSUPPORTED {
             if variable(name)?.is_some_and(|value| !is_false(&value)) {
                 return Err(usage(format!("{name} is set, and gocore-etcd has no such setting: unset it")));
             }
         }
         let mut config = ClientConfig::new(endpoints);
-        if let Some(prefix) = given(self.prefix.clone(), "GOCORE_ETCD_PREFIX")? {
+        if let Some(prefix) = flag_or_variable(self.prefix.clone(), "GOCORE_ETCD_PREFIX")? {
             config = config.prefix(prefix);
         }
         let password_file = file(&self.password_file, "GOCORE_ETCD_PASSWORD_FILE")?;
@@ -150,7 +150,7 @@ impl Settings {
         Ok(config)
     }
 
-    fn tls(&self) -> Outcome<Option<TlsConfig>> {
+    fn tls(&self) -> CliResult<Option<TlsConfig>> {
         let mut tls = TlsConfig::new();
         let files =
             (file(&self.cacert, "ETCDCTL_CACERT")?, file(&self.cert, "ETCDCTL_CERT")?, file(&self.key, "ETCDCTL_KEY")?);
@@ -169,7 +169,7 @@ impl Settings {
     }
 
     /// The user's name and password. As for etcdctl, `$ETCDCTL_USER` may contain both.
-    fn user(&self) -> Outcome<Option<(String, Option<String>)>> {
+    fn user(&self) -> CliResult<Option<(String, Option<String>)>> {
         let password = variable("ETCDCTL_PASSWORD")?;
         let (name, in_name) = match &self.user {
             Some(name) if name.contains(':') => {
@@ -190,7 +190,7 @@ impl Settings {
 }
 
 /// The path that a flag gives, or else its variable.
-fn file(flag: &Option<PathBuf>, name: &str) -> Outcome<Option<PathBuf>> {
+fn file(flag: &Option<PathBuf>, name: &str) -> CliResult<Option<PathBuf>> {
     match flag {
         Some(path) => Ok(Some(path.clone())),
         None => variable(name).map(|path| path.map(PathBuf::from)),
@@ -226,7 +226,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
 }
 
 /// The duration from a flag, or else from the environment variable `name`.
-fn time(flag: Option<Duration>, name: &str) -> Outcome<Option<Duration>> {
+fn time(flag: Option<Duration>, name: &str) -> CliResult<Option<Duration>> {
     if flag.is_some() {
         return Ok(flag);
     }
@@ -234,12 +234,12 @@ fn time(flag: Option<Duration>, name: &str) -> Outcome<Option<Duration>> {
 }
 
 /// The value of a flag, or else that of the environment variable `name`.
-fn given(flag: Option<String>, name: &str) -> Outcome<Option<String>> {
+fn flag_or_variable(flag: Option<String>, name: &str) -> CliResult<Option<String>> {
     if flag.is_some() { Ok(flag) } else { variable(name) }
 }
 
 /// The value of an environment variable. Empty counts as not set.
-fn variable(name: &str) -> Outcome<Option<String>> {
+fn variable(name: &str) -> CliResult<Option<String>> {
     match env::var(name) {
         Ok(value) => Ok(Some(value).filter(|value| !value.is_empty())),
         Err(env::VarError::NotPresent) => Ok(None),

@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, CliResult, Failure};
 
 pub(crate) const FORWARDED: [i32; 6] =
     [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
@@ -36,7 +36,7 @@ pub(crate) struct Signals(Vec<(i32, Signal)>);
 
 impl Signals {
     /// Must be called once, within the runtime.
-    pub(crate) fn receive() -> Outcome<Self> {
+    pub(crate) fn receive() -> CliResult<Self> {
         if !is_ignored(libc::SIGINT) {
             // tokio's handler chains to this one. `next` would see SIGINT too late if the command exits first.
             // SAFETY: the handler only sets an atomic flag.
@@ -61,7 +61,7 @@ impl Signals {
     }
 
     /// Cancels `work` at a signal, with the exit code of a program that the signal has terminated.
-    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = CliResult<T>>) -> CliResult<T> {
         tokio::select! {
             biased;
             signal = self.next() => Err(terminated_by(signal)),

@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use self::launch::{Membership, Port, Timing, find_program, variables};
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, CliResult, Failure};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};
 use crate::supervisor::{Supervisor, Verdict};
@@ -53,7 +53,7 @@ pub(crate) struct Prepared {
 
 impl Arguments {
     /// Finds etcd and forks the watchdogs.
-    pub(crate) fn prepare(self) -> Outcome<Prepared> {
+    pub(crate) fn prepare(self) -> CliResult<Prepared> {
         let etcd = find()?;
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
         let directory = directory.map_err(|error| failed(&format!("no directory for its data: {error}")))?.keep();
@@ -68,7 +68,7 @@ impl Arguments {
 }
 
 impl Prepared {
-    pub(crate) async fn run(self, output: Output) -> Outcome<ExitCode> {
+    pub(crate) async fn run(self, output: Output) -> CliResult<ExitCode> {
         let mut server = self.server.connect()?;
         let mut signals = Signals::receive()?;
         let started = start(&self.etcd, &self.directory, &mut server, &mut signals).await;
@@ -86,7 +86,7 @@ impl Prepared {
 }
 
 /// The etcd to run: `$ETCD_BIN`, or the one on the PATH.
-fn find() -> Outcome<PathBuf> {
+fn find() -> CliResult<PathBuf> {
     if let Some(path) = env::var_os("ETCD_BIN").filter(|path| !path.is_empty()) {
         let path = PathBuf::from(path);
         return if path.is_file() {
@@ -108,7 +108,7 @@ async fn start(
     directory: &Path,
     server: &mut Watchdog,
     signals: &mut Signals,
-) -> Outcome<(String, Option<[Port; 2]>)> {
+) -> CliResult<(String, Option<[Port; 2]>)> {
     let reserve = || Port::reserve().map_err(|error| failed(&format!("no free port: {error}")));
     let (client, peer) = (reserve()?, reserve()?);
     let mut flags = Membership::single(&client, &peer).flags("http", &client, &peer, directory, TIMING);
@@ -142,7 +142,7 @@ async fn with_command(
     mut supervisor: Supervisor,
     command: Vec<OsString>,
     address: &str,
-) -> Outcome<ExitCode> {
+) -> CliResult<ExitCode> {
     // Remove the inherited etcdctl variables: their users, certificates and other settings are for another etcd.
     let others = variables("ETCDCTL_").map(|name| (name, None));
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
@@ -160,7 +160,7 @@ async fn until_input_is_closed(
     address: &str,
     output: Output,
     signals: &mut Signals,
-) -> Outcome<ExitCode> {
+) -> CliResult<ExitCode> {
     if output.json {
         output.event(&serde_json::json!({"endpoints": [address]}), |_| String::new())?;
     } else {
@@ -180,7 +180,7 @@ async fn until_input_is_closed(
 }
 
 /// Why the server has exited before it answered: the last line of its log.
-fn startup_failure(end: Outcome<()>, directory: &Path) -> Failure {
+fn startup_failure(end: CliResult<()>, directory: &Path) -> Failure {
     if let Err(failure) = end {
         return failure;
     }

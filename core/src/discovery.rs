@@ -41,11 +41,11 @@ mod instance_tracker;
 mod last_instances;
 mod listed_instance;
 mod pick;
+mod round_robin;
 mod service_call;
 mod service_event;
 mod service_view;
 mod service_watch;
-mod turns;
 mod view_state;
 
 use self::cached_instances::CachedInstances;

@@ -12,15 +12,15 @@ use crate::sync::locked;
 use crate::time::unix_seconds;
 
 mod activity;
-mod holdings;
 mod metrics;
 mod status;
+mod status_entries;
 
 use self::activity::Activity;
-use self::holdings::Holdings;
-pub(crate) use self::holdings::{Describe, Kind, Listed};
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
+use self::status_entries::StatusEntries;
+pub(crate) use self::status_entries::{Describe, Kind, Listed};
 
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +30,7 @@ pub(crate) struct Monitor(Arc<Inner>);
 struct Inner {
     metrics: Metrics,
     activity: Activity,
-    holdings: Holdings,
+    status_entries: StatusEntries,
     last_error: Mutex<Option<LastError>>,
 }
 
@@ -58,8 +58,8 @@ impl Monitor {
     }
 
     /// What the client holds or watches, in the order in which it began.
-    pub(crate) fn holdings(&self, kind: Kind) -> Vec<HoldingStatus> {
-        self.0.holdings.of(kind)
+    pub(crate) fn status_entries(&self, kind: Kind) -> Vec<HoldingStatus> {
+        self.0.status_entries.of(kind)
     }
 }
 

@@ -54,12 +54,12 @@ impl Client {
         let request = RawMessage::request(method, request.into()).ok_or_else(|| Error::invalid(OP, "method", why))?;
         let kv_client = self.kv_client().clone().named(OP).within(Some(timeout));
         let response = kv_client.call(&request, &[], CallKind::Write).await;
-        response.map(|response| response.bytes).map_err(blame_request)
+        response.map(|response| response.bytes).map_err(map_decode_error)
     }
 }
 
 /// gRPC reports a request that it cannot decode as an internal error.
-fn blame_request(error: Error) -> Error {
+fn map_decode_error(error: Error) -> Error {
     if error.kind() == ErrorKind::Internal && error.to_string().contains("error unmarshalling request") {
         return Error::invalid(OP, "request", "etcd cannot decode it as the request of this method");
     }

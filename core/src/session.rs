@@ -86,7 +86,7 @@ impl State {
 
     /// Logs when a renewal becomes overdue, and when the lease is renewed after all. The loss of the session is logged
     /// elsewhere.
-    async fn log_suspicion(&self) -> Infallible {
+    async fn log_overdue_renewals(&self) -> Infallible {
         let id = self.lease.id();
         loop {
             self.lease.suspect().await;
@@ -161,7 +161,7 @@ impl Session {
     }
 
     /// Records that the record was seen at this revision: another contender of this session has raised the fence.
-    pub(crate) fn saw_fence(&self, revision: i64) {
+    pub(crate) fn record_fence(&self, revision: i64) {
         self.0.fence.fetch_max(revision, Ordering::AcqRel);
     }
 
@@ -172,7 +172,7 @@ impl Session {
     pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
         let kv_client = self.0.kv_client.clone().for_cleanup().until(deadline);
         let revision = put_record(&kv_client, &self.0.record, self.0.value.clone(), self.0.lease.id()).await?;
-        self.saw_fence(revision);
+        self.record_fence(revision);
         Ok(())
     }
 

@@ -153,9 +153,9 @@ impl Tasks {
 /// caller that repeatedly times out before the read finishes still gets its result. Dropping this ends the read, unless
 /// it already runs on a thread of its own.
 #[derive(Debug)]
-pub(crate) struct Reading<T>(Option<AbortOnDropHandle<T>>);
+pub(crate) struct PendingRead<T>(Option<AbortOnDropHandle<T>>);
 
-impl<T> Reading<T> {
+impl<T> PendingRead<T> {
     pub(crate) fn none() -> Self {
         Self(None)
     }

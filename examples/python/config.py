@@ -21,7 +21,7 @@ class Settings:
     end: bool = False
 
     def __post_init__(self) -> None:
-        """Refuse invalid settings. The settings in force then stay."""
+        """Refuse invalid settings. The active settings then stay."""
         if self.port == 0:
             raise ValueError("port: must not be 0")
 

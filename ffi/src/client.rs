@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, Runtime};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Runtime, Timeout};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, handle, limit, shared_getter, string};
+use crate::common::args::{Handle, array, getter, handle, parse_timeout, shared_getter, string};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_client_connect(
         let executor =
             if dispatched { CallbackExecutor::Dispatch(Arc::new(Queue::new(op)?)) } else { CallbackExecutor::Threads };
         let runtime = Runtime::shared(op)?;
-        let client = wait(&runtime, op, Limit::Never, CancelToken::new(), runtime.clone().connect(config))?;
+        let client = wait(&runtime, op, Timeout::Never, CancelToken::new(), runtime.clone().connect(config))?;
         let prefix = CString::new(client.prefix()).unwrap_or_default();
         let shared = ClientShared::new(client, Background::new(runtime, executor), close_timeout);
         out.give(gocore_etcd_client { shared: ForkGuarded::new(Arc::new(shared)), prefix });
@@ -244,7 +244,7 @@ pub extern "C" fn gocore_etcd_client_close(
     let op = "client.close";
     enter(op, err, || {
         let client = handle(op, "client", client)?;
-        let until = client.set_close_deadline(limit(op, timeout_ms)?, CALLBACK_TIMEOUT);
+        let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.close(op, until).map(|()| OK)
     })
 }

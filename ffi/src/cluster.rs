@@ -8,12 +8,12 @@ pub mod raw_call;
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
 use gocore_etcd_core::{Cluster, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::cluster::members::gocore_etcd_member_listing;
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -46,7 +46,7 @@ fn request<T, F: Future<Output = Result<T>> + Send>(
     ask: impl FnOnce(Cluster) -> F + Send + 'static,
 ) -> Result<Request<T>> {
     let mut cluster = client.client.cluster();
-    if let Some(timeout) = limit(op, timeout_ms)?.for_request() {
+    if let Some(timeout) = parse_timeout(op, timeout_ms)?.for_request() {
         cluster = cluster.with_timeout(timeout);
     }
     Ok(Box::pin(async move { ask(cluster).await.map_err(|error| renamed(error, op)) }))
@@ -90,7 +90,7 @@ pub extern "C" fn gocore_etcd_cluster_members(
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, members)?;
-        out.give(client.wait(op, Limit::Never, work)?);
+        out.give(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
 }
@@ -144,7 +144,7 @@ pub extern "C" fn gocore_etcd_cluster_status(
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, status)?;
-        out.give(client.wait(op, Limit::Never, work)?);
+        out.give(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
 }
@@ -196,7 +196,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
         }
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, current_revision)?;
-        out.put(client.wait(op, Limit::Never, work)?);
+        out.put(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
 }
@@ -245,7 +245,7 @@ pub extern "C" fn gocore_etcd_cluster_compact(
     enter(op, err, || {
         let client = handle(op, "client", client)?;
         let work = compact(op, &client, revision, timeout_ms)?;
-        client.wait(op, Limit::Never, work)?;
+        client.wait(op, Timeout::Never, work)?;
         Ok(OK)
     })
 }

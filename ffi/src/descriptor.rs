@@ -82,10 +82,10 @@ pub(crate) fn metadata(
 /// Ownership: the caller frees an instance that a call or gocore_etcd_instance_clone returned with
 /// gocore_etcd_instance_free. An instance of a listing or an event is const and borrowed from it. Threads: any number
 /// may read it at once.
-pub struct gocore_etcd_instance(Arc<Found>);
+pub struct gocore_etcd_instance(Arc<Content>);
 
 /// The content, shared by all clones.
-struct Found {
+struct Content {
     name: BorrowedString,
     id: BorrowedString,
     address: BorrowedString,
@@ -96,7 +96,7 @@ struct Found {
 impl From<Descriptor> for gocore_etcd_instance {
     fn from(Descriptor { name, id, address, metadata }: Descriptor) -> Self {
         let metadata = metadata.into_iter().map(|(key, value)| (key.into(), value.into())).collect();
-        Self(Arc::new(Found { name: name.into(), id: id.into(), address: address.into(), metadata }))
+        Self(Arc::new(Content { name: name.into(), id: id.into(), address: address.into(), metadata }))
     }
 }
 
@@ -131,7 +131,7 @@ pub extern "C" fn gocore_etcd_instance_new(
 fn borrowed(
     instance: *const gocore_etcd_instance,
     len: *mut usize,
-    of: impl FnOnce(&Found) -> Option<&BorrowedString>,
+    of: impl FnOnce(&Content) -> Option<&BorrowedString>,
 ) -> *const c_char {
     let len = Plain::new(len);
     getter(instance, ptr::null(), |instance| of(&instance.0).map_or(ptr::null(), |text| text.borrowed(&len)))

@@ -20,7 +20,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit, string};
+use crate::common::args::{handle, parse_timeout, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::entry_point::{OK, enter};
@@ -55,9 +55,9 @@ pub extern "C" fn gocore_etcd_discovery_discover(
         let out = Out::new(op, "instances", instances)?;
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?.to_owned();
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let asking = client.client.clone();
-        out.give(client.wait(op, limit, async move { asking.discover(&name).await })?.into());
+        out.give(client.wait(op, timeout, async move { asking.discover(&name).await })?.into());
         Ok(OK)
     })
 }
@@ -95,12 +95,12 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
     begin("discovery.discover_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
-        let limits = (limit(op, timeout_ms)?, CancelToken::new());
+        let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_discover(&client.client, name)?;
         let key = client.client.key(["services", name]);
         Ok(Ready {
             owner: client,
-            limits,
+            wait,
             key,
             writes: false,
             work,
@@ -129,9 +129,9 @@ pub extern "C" fn gocore_etcd_discovery_services(
     enter(op, err, || {
         let out = Out::new(op, "services", services)?;
         let client = handle(op, "client", client)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let asking = client.client.clone();
-        out.give(client.wait(op, limit, async move { asking.services().await })?.into());
+        out.give(client.wait(op, timeout, async move { asking.services().await })?.into());
         Ok(OK)
     })
 }
@@ -166,12 +166,12 @@ pub extern "C" fn gocore_etcd_discovery_services_async(
 ) -> gocore_etcd_status {
     begin("discovery.services_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let limits = (limit(op, timeout_ms)?, CancelToken::new());
+        let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_services(&client.client)?;
         let key = client.client.key(["services"]);
         Ok(Ready {
             owner: client,
-            limits,
+            wait,
             key,
             writes: false,
             work,

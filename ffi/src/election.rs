@@ -26,11 +26,11 @@ pub mod run;
 use std::ffi::c_char;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, checked_campaign, or_key};
+use gocore_etcd_core::bridge::{Timeout, checked_campaign, or_key};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, handle, input, limit, milliseconds, string};
+use crate::common::args::{Input, handle, input, milliseconds, parse_timeout, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -105,7 +105,7 @@ impl Candidate {
 ///
 /// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
 /// elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
-/// MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
+/// MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single
 /// request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
 /// leaves the queue in the background.
 ///
@@ -128,8 +128,8 @@ pub extern "C" fn gocore_etcd_election_campaign(
         let out = Out::new(op, "leadership", leadership)?;
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
-        let (limit, cancel) = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
-        let won = wait(&client.runtime(op)?, op, limit, cancel, candidate.campaign(op, &client)?);
+        let (timeout, cancel) = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let won = wait(&client.runtime(op)?, op, timeout, cancel, candidate.campaign(op, &client)?);
         out.give(gocore_etcd_leadership::new(won.map_err(|error| or_key(error, candidate.key))?, client));
         Ok(OK)
     })
@@ -158,7 +158,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
         let out = Out::new(op, "leadership", leadership)?;
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
-        let won = client.wait(op, limit(op, timeout_ms)?, candidate.try_campaign(&client));
+        let won = client.wait(op, parse_timeout(op, timeout_ms)?, candidate.try_campaign(&client));
         match won.map_err(|error| or_key(error, candidate.key))? {
             Some(won) => out.give(gocore_etcd_leadership::new(won, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
@@ -188,9 +188,9 @@ pub extern "C" fn gocore_etcd_election_leader(
         let out = Out::new(op, "leader", leader)?;
         let client = handle(op, "client", client)?;
         let key = string(op, "key", key)?.to_owned();
-        let limit: Limit = limit(op, timeout_ms)?;
+        let timeout: Timeout = parse_timeout(op, timeout_ms)?;
         let (caller, name) = (client.client.clone(), key.clone());
-        let found = client.wait(op, limit, async move { caller.leader(&name).await });
+        let found = client.wait(op, timeout, async move { caller.leader(&name).await });
         if let Some(found) = found.map_err(|error| or_key(error, key))? {
             out.give(found.into());
         }

@@ -19,12 +19,12 @@ pub mod view;
 use std::ffi::c_void;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{Limit, check_key, check_lease, checked_range, renamed};
+use gocore_etcd_core::bridge::{Timeout, check_key, check_lease, checked_range, renamed};
 use gocore_etcd_core::held::Owned;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, bytes, flag, handle, input, limit, must_be_zero};
+use crate::common::args::{Input, bytes, flag, handle, input, must_be_zero, parse_timeout};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -32,7 +32,7 @@ use crate::common::held::HeldShared;
 use crate::common::out::{Out, Plain};
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
-use crate::kv::range::{Use, gocore_etcd_range_options};
+use crate::kv::range::{RangeUsage, gocore_etcd_range_options};
 
 /// How to read one key.
 #[derive(Clone, Copy)]
@@ -73,7 +73,7 @@ pub(crate) struct Put {
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
     pub(crate) lease: i64,
-    pub(crate) limit: Limit,
+    pub(crate) timeout: Timeout,
 }
 
 impl Put {
@@ -88,7 +88,12 @@ impl Put {
         let lease = input(op, "options", options)?.map_or(0, |options| options.lease);
         check_key(op, &key)?;
         check_lease(op, lease)?;
-        Ok(Self { key, value: bytes(op, "value", value, value_len)?.to_vec(), lease, limit: limit(op, timeout_ms)? })
+        Ok(Self {
+            key,
+            value: bytes(op, "value", value, value_len)?.to_vec(),
+            lease,
+            timeout: parse_timeout(op, timeout_ms)?,
+        })
     }
 
     /// Writes a key if the lock or leadership is still held when etcd applies the write.
@@ -98,19 +103,19 @@ impl Put {
         shared: &Arc<HeldShared<T>>,
         revision: &Plain<i64>,
     ) -> Result<gocore_etcd_status> {
-        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.limit.for_request() });
+        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
         let write = async move { writer.held.put(self.key, self.value, options).await };
-        // No limit here: the core enforces the timeout, so that its error can report whether the write may have been
+        // No timeout here: the core enforces the timeout, so that its error can report whether the write may have been
         // applied.
-        revision.put(shared.client.wait(op, Limit::Never, write)?);
+        revision.put(shared.client.wait(op, Timeout::Never, write)?);
         Ok(OK)
     }
 }
 
-/// Returns a `Kv` whose requests use `limit` as their timeout.
-pub(crate) fn timed(client: &ClientShared, limit: Limit) -> Kv {
+/// Returns a `Kv` whose requests use `timeout` as their timeout.
+pub(crate) fn timed(client: &ClientShared, timeout: Timeout) -> Kv {
     let kv = client.client.kv();
-    match limit.for_request() {
+    match timeout.for_request() {
         Some(timeout) => kv.with_timeout(timeout),
         None => kv,
     }
@@ -119,16 +124,16 @@ pub(crate) fn timed(client: &ClientShared, limit: Limit) -> Kv {
 pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
-    limit: Limit,
+    timeout: Timeout,
     ask: impl FnOnce(Kv) -> F + Send + 'static,
 ) -> Request<T> {
-    let kv = timed(client, limit);
+    let kv = timed(client, timeout);
     Box::pin(async move { ask(kv).await.map_err(|error| renamed(error, op)) })
 }
 
 /// The range for reading one key with these options. None if they are the default, so that the get can be batched with
 /// other gets.
-fn special_get(op: &'static str, key: &[u8], options: gocore_etcd_get_options) -> Result<Option<Range>> {
+fn range_for_options(op: &'static str, key: &[u8], options: gocore_etcd_get_options) -> Result<Option<Range>> {
     must_be_zero(op, "options.reserved", options.reserved)?;
     let mut range = Range::key(key).at_revision(options.revision);
     if flag(op, "options.serializable", options.serializable)? {
@@ -149,9 +154,9 @@ pub(crate) fn get(
     check_key(op, &key)?;
     let special = match input(op, "options", options)? {
         None => None,
-        Some(options) => special_get(op, &key, options)?,
+        Some(options) => range_for_options(op, &key, options)?,
     };
-    Ok(request(op, client, limit(op, timeout_ms)?, |kv| async move {
+    Ok(request(op, client, parse_timeout(op, timeout_ms)?, |kv| async move {
         let found = match special {
             None => kv.get(key).await?,
             Some(range) => kv.list(range).await?.kvs.pop(),
@@ -167,26 +172,26 @@ pub(crate) fn list(
     options: *const gocore_etcd_range_options,
     timeout_ms: i64,
 ) -> Result<Request<gocore_etcd_kv_listing>> {
-    let range = checked_range(op, range::read(op, key, key_len, options, Use::Read)?)?;
-    let limit = limit(op, timeout_ms)?;
-    Ok(list_range(op, client, range, limit))
+    let range = checked_range(op, range::read(op, key, key_len, options, RangeUsage::Read)?)?;
+    let timeout = parse_timeout(op, timeout_ms)?;
+    Ok(list_range(op, client, range, timeout))
 }
 
 pub(crate) fn list_range(
     op: &'static str,
     client: &ClientShared,
     range: Range,
-    limit: Limit,
+    timeout: Timeout,
 ) -> Request<gocore_etcd_kv_listing> {
-    request(op, client, limit, |kv| async move {
+    request(op, client, timeout, |kv| async move {
         let listing = kv.list(range.clone()).await?;
         Ok(gocore_etcd_kv_listing::page(listing, &range))
     })
 }
 
 pub(crate) fn put(op: &'static str, client: &ClientShared, put: Put) -> Request<i64> {
-    let Put { key, value, lease, limit } = put;
-    request(op, client, limit, move |kv| async move { kv.put_under(key, value, lease).await })
+    let Put { key, value, lease, timeout } = put;
+    request(op, client, timeout, move |kv| async move { kv.put_under(key, value, lease).await })
 }
 
 pub(crate) fn delete(
@@ -196,9 +201,9 @@ pub(crate) fn delete(
     options: *const gocore_etcd_range_options,
     timeout_ms: i64,
 ) -> Result<Request<u64>> {
-    let range = checked_range(op, range::read(op, key, key_len, options, Use::Delete)?)?;
-    let limit = limit(op, timeout_ms)?;
-    Ok(request(op, client, limit, |kv| async move { kv.delete(range).await }))
+    let range = checked_range(op, range::read(op, key, key_len, options, RangeUsage::Delete)?)?;
+    let timeout = parse_timeout(op, timeout_ms)?;
+    Ok(request(op, client, timeout, |kv| async move { kv.delete(range).await }))
 }
 
 /// Reads one key. `*entry` is the entry, or NULL if the key does not exist. Both are GOCORE_ETCD_STATUS_OK.
@@ -224,7 +229,7 @@ pub extern "C" fn gocore_etcd_kv_get(
         let out = Out::new(op, "entry", entry)?;
         let client = handle(op, "client", client)?;
         let found = get(op, &client, (key, key_len), options, timeout_ms)?;
-        if let Some(found) = client.wait(op, Limit::Never, found)? {
+        if let Some(found) = client.wait(op, Timeout::Never, found)? {
             out.give(found);
         }
         Ok(OK)
@@ -253,7 +258,7 @@ pub extern "C" fn gocore_etcd_kv_list(
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let found = list(op, &client, (key, key_len), options, timeout_ms)?;
-        out.give(client.wait(op, Limit::Never, found)?);
+        out.give(client.wait(op, Timeout::Never, found)?);
         Ok(OK)
     })
 }
@@ -282,7 +287,7 @@ pub extern "C" fn gocore_etcd_kv_put(
         let out = Plain::new(revision);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        out.put(client.wait(op, Limit::Never, written)?);
+        out.put(client.wait(op, Timeout::Never, written)?);
         Ok(OK)
     })
 }
@@ -310,7 +315,7 @@ pub extern "C" fn gocore_etcd_kv_delete(
         let out = Plain::new(deleted);
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        out.put(client.wait(op, Limit::Never, gone)?);
+        out.put(client.wait(op, Timeout::Never, gone)?);
         Ok(OK)
     })
 }

@@ -13,7 +13,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, invalid, renamed};
 use gocore_etcd_core::{Lease, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, limit, milliseconds};
+use crate::common::args::{Handle, getter, handle, milliseconds, parse_timeout};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_lease_grant(
         let out = Out::new(op, "lease", lease)?;
         let client = handle(op, "client", client)?;
         let granted = grant(op, &client, ttl_ms)?;
-        let lease = client.wait(op, limit(op, timeout_ms)?, granted)?;
+        let lease = client.wait(op, parse_timeout(op, timeout_ms)?, granted)?;
         out.give(gocore_etcd_lease::new(lease, client));
         Ok(OK)
     })
@@ -116,8 +116,8 @@ pub extern "C" fn gocore_etcd_lease_loss_reason(lease: *const gocore_etcd_lease)
 /// Waits until the lease is no longer alive, because it was lost or released.
 ///
 /// Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still alive
-/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
-/// no limit. `cancel` may be NULL.
+/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+/// no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `lease`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; CANCELLED. Since 0.2.

@@ -25,7 +25,7 @@ use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, string};
+use crate::common::args::{Input, flag, getter, handle, input, milliseconds, must_be_zero, parse_timeout, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
@@ -107,7 +107,7 @@ impl LockRequest {
 /// Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
 ///
 /// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request still has the client's
 /// request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
@@ -128,8 +128,8 @@ pub extern "C" fn gocore_etcd_lock_acquire(
         let out = Out::new(op, "lock", lock)?;
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
-        let (limit, cancel) = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
-        let lock = wait(&client.runtime(op)?, op, limit, cancel, request.acquire(op, &client)?);
+        let (timeout, cancel) = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let lock = wait(&client.runtime(op)?, op, timeout, cancel, request.acquire(op, &client)?);
         out.give(gocore_etcd_lock::new(lock.map_err(|error| or_key(error, request.key))?, client));
         Ok(OK)
     })
@@ -156,7 +156,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
         let out = Out::new(op, "lock", lock)?;
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
-        let lock = client.wait(op, limit(op, timeout_ms)?, request.try_acquire(&client));
+        let lock = client.wait(op, parse_timeout(op, timeout_ms)?, request.try_acquire(&client));
         match lock.map_err(|error| or_key(error, request.key))? {
             Some(lock) => out.give(gocore_etcd_lock::new(lock, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
@@ -216,8 +216,8 @@ pub extern "C" fn gocore_etcd_lock_loss_reason(lock: *const gocore_etcd_lock) ->
 /// Waits until the lock is no longer held, because it was lost or released.
 ///
 /// Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
-/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
-/// no limit. `cancel` may be NULL.
+/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+/// no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `lock`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.

@@ -13,11 +13,11 @@ use std::ffi::{CStr, c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Limit, checked_register, health_check};
+use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Timeout, checked_register, health_check};
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, handle, input, limit, milliseconds, must_be_zero};
+use crate::common::args::{Input, flag, handle, input, milliseconds, must_be_zero, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -115,7 +115,7 @@ impl Options {
     ) -> Result<Prepared<impl Future<Output = Result<Registration>> + Send + 'static + use<>>> {
         let descriptor: Descriptor = descriptor::read(op, descriptor)?;
         // The core enforces the timeout itself, and then removes what it may have written.
-        let mut options = RegisterOptions { exclusive: false, timeout: limit(op, timeout_ms)?.for_request() };
+        let mut options = RegisterOptions { exclusive: false, timeout: parse_timeout(op, timeout_ms)?.for_request() };
         let (mut ttl, mut background, mut check, mut callback) = (Duration::ZERO, false, None, None);
         if let Some(given) = self.given {
             ttl = milliseconds(op, "options.ttl_ms", given.ttl_ms)?;
@@ -205,9 +205,9 @@ pub extern "C" fn gocore_etcd_registry_register(
         let out = Out::new(op, "registration", registration)?;
         let client = handle(op, "client", client)?;
         let Prepared { work, check, .. } = options?.prepare(op, &client, descriptor, timeout_ms)?;
-        let registered = client.wait(op, Limit::Never, work).inspect_err(|_| {
+        let registered = client.wait(op, Timeout::Never, work).inspect_err(|_| {
             // The check may use local variables of the caller. If it hangs, `check_user_free` reports its end.
-            drop(check.as_ref().map(|check| check.0.cancel_wait(op, Limit::After(CHECK_END_TIMEOUT))));
+            drop(check.as_ref().map(|check| check.0.cancel_wait(op, Timeout::After(CHECK_END_TIMEOUT))));
         })?;
         out.give(gocore_etcd_registration::new(registered, client, check));
         Ok(OK)
@@ -253,6 +253,6 @@ pub extern "C" fn gocore_etcd_registry_register_async(
         let client = handle(op, "client", client)?;
         let Prepared { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
         let make = |registration, client| gocore_etcd_registration::new(registration, client, check);
-        Ok(Ready { owner: client, limits: (Limit::Never, CancelToken::new()), key, writes: false, work, make })
+        Ok(Ready { owner: client, wait: (Timeout::Never, CancelToken::new()), key, writes: false, work, make })
     })
 }

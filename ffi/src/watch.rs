@@ -17,7 +17,7 @@ use crate::common::args::handle;
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
-use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
 use crate::watch::update::gocore_etcd_kv_update;
 
 /// Receives the updates of a watch, in order. `update` is borrowed for the call; gocore_etcd_kv_update_clone keeps it.
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_kv_watch(
 ) -> gocore_etcd_status {
     listen("kv.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
-        let range = range::read(op, key, key_len, options, Use::Watch)?;
+        let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
         let watch = client.client.kv().watch_with(range, range::watch_options(op, options)?)?;
         let call = move |user_data, update: Result<_>| match update {
             Ok(update) => callback(user_data, &update),

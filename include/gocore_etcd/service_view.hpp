@@ -154,10 +154,10 @@ public:
     {
         return detail::catch_oom(error, [&] {
             const detail::PlainPickOptions plain(options, prefer, error);
-            gocore_etcd_service_call *begun = nullptr;
+            gocore_etcd_service_call *started = nullptr;
             if (!error)
-                gocore_etcd_service_view_call(handle_.get(), plain.get(), &begun, detail::Slot(error));
-            return begun == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, begun);
+                gocore_etcd_service_view_call(handle_.get(), plain.get(), &started, detail::Slot(error));
+            return started == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, started);
         });
     }
     /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid

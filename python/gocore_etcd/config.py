@@ -53,7 +53,7 @@ class Manager(ManagerBase[T]):
 
     Each field has its value from the first of these that contains one: overrides, flags (:meth:`add_arguments`),
     environment variables, overlays (the last one first), the base, the defaults. Names match regardless of case, ``_``
-    and ``-``. Settings that cannot be read, or that are refused, never replace those in force.
+    and ``-``. Settings that cannot be read, or that are refused, never replace the active ones.
 
     Creating a manager reads and sends nothing.
 
@@ -94,7 +94,7 @@ class Manager(ManagerBase[T]):
     """
 
     def read(self, *, timeout: Timeout = DEFAULT) -> T:
-        """Read the settings from all sources, put them in force, and return them.
+        """Read the settings from all sources, activate them, and return them.
 
         If an overlay cannot be reached, its last known values are used, or none, and :attr:`last_error` reports the
         error, unless a watch will report its changes.
@@ -113,9 +113,9 @@ class Manager(ManagerBase[T]):
         return _run(self._read_steps(timeout))
 
     def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
-        """Store settings in the base, and put them in force.
+        """Store settings in the base, and activate them.
 
-        Only the values that differ from the settings in force are stored, in the newest document of the base. So what
+        Only the values that differ from the active settings are stored, in the newest document of the base. So what
         others have changed since stays. If this manager has read nothing yet, all values are stored.
 
         Values from overrides, environment variables and overlays still take precedence. Stored values without a field
@@ -132,14 +132,14 @@ class Manager(ManagerBase[T]):
             InvalidArgumentError: the settings were refused, or a dict omits an entry that has a default, which would
                 apply again. Also if they would store a secret or a list of another layer, or lose parts of a stored
                 list that the program has not read. Nothing has changed.
-            ReadOnlyError: and other errors of the base. The settings in force stay, and ``maybe_applied`` says whether
+            ReadOnlyError: and other errors of the base. The active settings stay, and ``maybe_applied`` says whether
                 the new ones may be stored.
 
         """
         _run(self._write_steps(settings, timeout))
 
     def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
-        """Change the newest settings, and return those in force then.
+        """Change the newest settings, and return the active ones then.
 
         >>> from tempfile import TemporaryDirectory
         >>> with TemporaryDirectory() as directory:
@@ -165,7 +165,7 @@ class Manager(ManagerBase[T]):
     def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings as :meth:`read`, and then watch all sources until :meth:`stop_watch`.
 
-        No change between the two is missed. When the base is deleted, its last values stay in force. When an overlay is
+        No change between the two is missed. When the base is deleted, its last values stay active. When an overlay is
         deleted, its values no longer apply. A second call starts the watch again.
 
         Args:

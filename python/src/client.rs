@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout};
 use gocore_etcd_core::{Client as CoreClient, ClientConfig, Document as CoreDocument, Pem, Result, TlsConfig};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -187,12 +187,12 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
 #[pyfunction]
 pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "client.close";
-    let limit = timeout_of(timeout_ns);
+    let timeout = timeout_of(timeout_ns);
     // The core applies the timeout itself, so that its error can explain what a timeout of closing means.
     let close = move |client: CoreClient| async move {
-        match limit {
-            Limit::After(limit) => client.close_within(limit).await,
-            Limit::Default | Limit::Never => client.close().await,
+        match timeout {
+            Timeout::After(timeout) => client.close_within(timeout).await,
+            Timeout::Default | Timeout::Never => client.close().await,
         }
     };
     enter(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))

@@ -1,6 +1,6 @@
 //! The members of the cluster, its revision, compaction, and raw calls.
 
-use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::bridge::Timeout;
 use gocore_etcd_core::{Client as CoreClient, Cluster, Member, MemberStatus, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -23,10 +23,10 @@ where
     F: Future<Output = Result<T>> + Send + 'static,
 {
     let request = |client: CoreClient| {
-        Box::pin(request(call.limit.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
+        Box::pin(request(call.timeout.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
     };
     enter(py, call.op, || {
-        client.begin(Call { limit: Limit::Never, ..call }, request, |py, answer| answer.into_py_any(py))
+        client.begin(Call { timeout: Timeout::Never, ..call }, request, |py, answer| answer.into_py_any(py))
     })
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn client_raw_call(
     request: &[u8],
 ) -> PyResult<Operation> {
     let (call, request) = (Call::write("client.raw_call", timeout_ns), request.to_vec());
-    let timeout = call.limit.for_request();
+    let timeout = call.timeout.for_request();
     let send = |client: CoreClient| {
         Box::pin(async move {
             match timeout {
@@ -98,7 +98,7 @@ pub(crate) fn client_raw_call(
         })
     };
     enter(py, call.op, || {
-        client.begin(Call { limit: Limit::Never, ..call }, send, |py, response| {
+        client.begin(Call { timeout: Timeout::Never, ..call }, send, |py, response| {
             PyBytes::new(py, &response).into_py_any(py)
         })
     })

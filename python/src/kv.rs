@@ -6,7 +6,7 @@ pub(crate) mod view;
 
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
 use gocore_etcd_core::{
     Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Order, Range, Result, Txn, TxnResult,
 };
@@ -176,8 +176,8 @@ where
     T: Send + 'static,
     F: Future<Output = Result<T>> + Send + 'static,
 {
-    let timeout = call.limit.for_request();
-    let call = Call { limit: Limit::Never, ..call };
+    let timeout = call.timeout.for_request();
+    let call = Call { timeout: Timeout::Never, ..call };
     let request = |client: CoreClient| {
         let kv = client.kv();
         // Boxed first, because each function that it is passed to would copy it.
@@ -284,12 +284,12 @@ pub(crate) fn kv_put_if_absent(
 #[pyfunction]
 pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, key: &[u8]) -> PyResult<Operation> {
     let (call, key) = (Call::read("kv.wait_for", timeout_ns).with_key(key), key.to_vec());
-    let timeout = match call.limit {
-        Limit::After(timeout) => timeout,
-        Limit::Default | Limit::Never => Duration::MAX,
+    let timeout = match call.timeout {
+        Timeout::After(timeout) => timeout,
+        Timeout::Default | Timeout::Never => Duration::MAX,
     };
     let (call, wait) =
-        (Call { limit: Limit::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
+        (Call { timeout: Timeout::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
     enter(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
 }
 

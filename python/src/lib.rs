@@ -46,7 +46,7 @@ mod _native {
     #[pymodule_export]
     use crate::config::manager::streams::{config_changes, config_follow, config_problems};
     #[pymodule_export]
-    use crate::config::manager::{ConfigFlag, ConfigGiven, ConfigManager};
+    use crate::config::manager::{ConfigFlag, ConfigManager, ConfigSnapshot};
     #[pymodule_export]
     use crate::config::source::{ConfigSource, config_file, config_load, config_save, config_source, config_watch};
     #[pymodule_export]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, checked_register, start_pause};
+use gocore_etcd_core::bridge::{Timeout, checked_register, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -111,7 +111,7 @@ pub(crate) fn registry_register(
         let options = RegisterOptions { exclusive, timeout: timeout_of(timeout_ns).for_request() };
         let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
         let work = checked_register(&owner.client, info.into(), ttl, options, background, check)?;
-        let call = Call { op, key: b"", writes: true, limit: Limit::Never };
+        let call = Call { op, key: b"", writes: true, timeout: Timeout::Never };
         client.begin(call, |_| work, |py, registration| Registration::new(owner, registration).into_py_any(py))
     })
 }

@@ -20,7 +20,7 @@ from support.helpers import Proxy, Script
 # would wait forever.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-SOON = 60.0
+WAIT_TIMEOUT = 60.0
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
 
 
@@ -78,7 +78,7 @@ def until():
     return _until
 
 
-def _until(condition, what="it", within=SOON):
+def _until(condition, what="it", within=WAIT_TIMEOUT):
     """Wait until the condition is true, and return its value."""
     end = time.monotonic() + within
     for attempt in itertools.count():

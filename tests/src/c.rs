@@ -9,8 +9,8 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::binary::workspace;
+use crate::build_cache::build_if_changed;
 use crate::cargo::output_of;
-use crate::made::made;
 use crate::skip;
 
 /// The warnings with which the headers must compile.
@@ -40,7 +40,7 @@ pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Resu
         all.extend(files.filter(|file| file.extension().is_some_and(|ending| ending == "h" || ending == "hpp")));
     }
     all.sort_unstable();
-    made(product, &all, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
+    build_if_changed(product, &all, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
 }
 
 /// Whether this compiler is installed.

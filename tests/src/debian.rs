@@ -7,8 +7,8 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::binary::target;
+use crate::build_cache::build_if_changed;
 use crate::cargo::output_of;
-use crate::made::made;
 
 /// Downloads a package and unpacks this file or directory of it (`./usr/bin/name`) into `to`.
 pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<()> {
@@ -32,6 +32,6 @@ pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<()> {
 /// The output of the tool that failed.
 pub fn unpacked(package: &str, only: &str) -> Result<PathBuf> {
     let place = target().join("debian").join(package);
-    made(&place, &[""; 0], only, || unpack(package, only, &place))?;
+    build_if_changed(&place, &[""; 0], only, || unpack(package, only, &place))?;
     Ok(place)
 }

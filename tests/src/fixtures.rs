@@ -16,7 +16,7 @@ use crate::process::Event;
 use crate::{Auth, Server};
 
 /// The timeout for things that normally happen at once, while the machine is busy with other tests.
-pub const SOON: Duration = Duration::from_secs(15);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The time after which a future that cannot complete is dropped.
 pub const SHORT_WAIT: Duration = Duration::from_millis(150);
@@ -139,7 +139,7 @@ pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
             }
         }
     };
-    timeout(SOON, polling).await.expect("a result, although no wait is long")
+    timeout(WAIT_TIMEOUT, polling).await.expect("a result, although no wait is long")
 }
 
 /// Drops an attempt after 0, 1, 2… polls, and checks each time that nothing is left. Ends when an attempt completes.
@@ -153,7 +153,7 @@ pub async fn dropped_at_every_await<T>(
     nothing_is_left: impl AsyncFn(),
 ) -> T {
     for polls in 0..MAX_POLLS {
-        if let Some(ended) = polled(attempt(client().await), polls, SOON).await {
+        if let Some(ended) = polled(attempt(client().await), polls, WAIT_TIMEOUT).await {
             println!("{what}: ended with {polls} polls");
             return ended;
         }

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result, anyhow};
 
 use crate::binary::{target, workspace};
-use crate::made::made;
+use crate::build_cache::build_if_changed;
 
 const SOURCES: &str = "tests/interop/go";
 
@@ -27,7 +27,7 @@ pub fn lacks() -> Option<String> {
 /// The output of the compiler.
 pub fn agent() -> Result<PathBuf> {
     let program = target().join("go/agent");
-    made(&program, &[SOURCES], "", || {
+    build_if_changed(&program, &[SOURCES], "", || {
         eprintln!("gocore_etcd: building the program on the Go package ...");
         go(&["build", "-trimpath", "-o", &path(&program)?, "."])
     })?;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::fixtures::SOON;
+use crate::fixtures::WAIT_TIMEOUT;
 use etcd_client::{EventType, WatchOptions};
 use tokio::time::timeout;
 
@@ -28,7 +28,8 @@ impl History {
         let mut history = History { led: vec![None], journal: Vec::new() };
         let mut candidates: BTreeMap<i64, (Vec<u8>, String)> = BTreeMap::new();
         loop {
-            let message = timeout(SOON, stream.message()).await.expect("in time").expect("readable").expect("goes on");
+            let message =
+                timeout(WAIT_TIMEOUT, stream.message()).await.expect("in time").expect("readable").expect("goes on");
             for event in message.events() {
                 let kv = event.kv().expect("a key");
                 let value = String::from_utf8_lossy(kv.value()).into_owned();

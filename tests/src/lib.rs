@@ -67,7 +67,7 @@ pub mod trace;
 pub use binary::Etcd;
 pub use cluster::{Cluster, ClusterOptions};
 pub use eventually::eventually;
-pub use gocore_etcd_release::{cargo, made, python};
+pub use gocore_etcd_release::{build_cache, cargo, python};
 pub use grpc_proxy::GrpcProxy;
 pub use metrics::Metrics;
 pub use process::Agent;

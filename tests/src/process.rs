@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::child::ChildGuard;
 use crate::clock::boottime;
-use crate::fixtures::SOON;
+use crate::fixtures::WAIT_TIMEOUT;
 
 /// How many of an agent's last lines are printed when a test fails.
 const LAST_LINES: usize = 30;
@@ -93,7 +93,7 @@ impl Agent {
     /// If it cannot be started, or does not connect.
     pub async fn connected(program: impl AsRef<Path>, prefix: &str, endpoints: &[String]) -> Agent {
         let mut agent = Agent::spawn(program, iter::once(prefix).chain(endpoints.iter().map(String::as_str)));
-        agent.expect("connected", SOON).await;
+        agent.expect("connected", WAIT_TIMEOUT).await;
         agent
     }
 

@@ -12,10 +12,10 @@ use tokio::process::Command;
 use tokio::sync::oneshot;
 
 use super::{file, load};
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, terminated_by};
 
-pub(super) async fn run(source: &EtcdSource, name: &str) -> Outcome<()> {
+pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
     let stored = match load(source).await {
         // With revision 0, `save_if` saves only if nothing is stored.
         Err(failure) if failure.code == failure::NOT_FOUND => Document::default(),
@@ -48,7 +48,7 @@ fn write(yaml: &str) -> io::Result<TempPath> {
 }
 
 /// Runs the editor until the file is a valid document. None if nothing was changed.
-async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Option<Document>> {
+async fn edited(path: &Path, before: &str, signals: &mut Signals) -> CliResult<Option<Document>> {
     loop {
         open_editor(path, signals).await?;
         let text = fs::read(path).map_err(|error| Failure::new(failure::OTHER, format!("the edited file: {error}")))?;
@@ -73,7 +73,7 @@ async fn edited(path: &Path, before: &str, signals: &mut Signals) -> Outcome<Opt
 }
 
 /// Runs the editor as a shell does, because the variables may contain arguments.
-async fn open_editor(file: &Path, signals: &mut Signals) -> Outcome<()> {
+async fn open_editor(file: &Path, signals: &mut Signals) -> CliResult<()> {
     let variable = |name| env::var(name).ok().filter(|value| !value.trim().is_empty());
     let editor = variable("VISUAL").or_else(|| variable("EDITOR")).unwrap_or_else(|| "vi".to_owned());
     let mut shell = Command::new("sh");
@@ -97,7 +97,7 @@ async fn open_editor(file: &Path, signals: &mut Signals) -> Outcome<()> {
 }
 
 /// One line from standard input. Read on a thread of its own, which does not keep this program from ending.
-async fn answer() -> Outcome<String> {
+async fn answer() -> CliResult<String> {
     let (send, answer) = oneshot::channel();
     thread::spawn(move || {
         let mut line = String::new();

@@ -6,14 +6,14 @@ use std::path::Path;
 
 use gocore_etcd_core::Document;
 
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::print;
 
 /// The most bytes that are read from a file. This exceeds the YAML parser's limit of 16 MiB, also for UTF-16.
 const MAX_BYTES: u64 = 33 << 20;
 
 /// Reads a YAML file, and prints its warnings.
-pub(super) fn read(file: &str) -> Outcome<Document> {
+pub(super) fn read(file: &str) -> CliResult<Document> {
     let mut yaml = Vec::new();
     let read = if file == "-" {
         io::stdin().take(MAX_BYTES).read_to_end(&mut yaml)
@@ -31,7 +31,7 @@ pub(super) fn read(file: &str) -> Outcome<Document> {
 
 /// Reads a document that replaces the stored one. Input without content is refused: it is what a failed command or an
 /// emptied file leaves, and would delete every value.
-pub(super) fn parse(yaml: &[u8]) -> Outcome<Document> {
+pub(super) fn parse(yaml: &[u8]) -> CliResult<Document> {
     let document = Document::from_yaml_bytes(yaml)?;
     // An empty document contains no text, so each `#` starts a comment. In UTF-16, these characters have the same bytes.
     let mut code = yaml.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b'#').next());
@@ -42,7 +42,7 @@ pub(super) fn parse(yaml: &[u8]) -> Outcome<Document> {
 }
 
 /// Writes a document to a file that only its owner can read, because it may contain secrets.
-pub(super) fn write(document: &Document, file: &str) -> Outcome<()> {
+pub(super) fn write(document: &Document, file: &str) -> CliResult<()> {
     let yaml = document.to_yaml();
     if matches!(file, "-" | "/dev/stdout") {
         return print(&yaml);

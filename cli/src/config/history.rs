@@ -5,7 +5,7 @@ use gocore_etcd_core::config::engine::{Editor, Recorded};
 use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
 use serde::Serialize;
 
-use crate::failure::{Outcome, print_message};
+use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
 /// The options of each command that changes a configuration.
@@ -25,8 +25,8 @@ impl Recording {
         self,
         source: EtcdSource,
         name: &str,
-        change: impl AsyncFnOnce(&EtcdSource) -> Outcome<()>,
-    ) -> Outcome<Recorded> {
+        change: impl AsyncFnOnce(&EtcdSource) -> CliResult<()>,
+    ) -> CliResult<Recorded> {
         let source = if self.no_history { source } else { source.with_history(HistoryOptions::default())? };
         let source = source.with_message(&self.message.unwrap_or_default());
         change(&source).await?;
@@ -69,7 +69,7 @@ struct Version {
     size: u64,
 }
 
-pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
+pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
     let versions = source.history().await?;
     // The hint is left out for a user who may only read the history.
     if Editor(source).differs_from_history().await.unwrap_or(false) {
@@ -93,7 +93,7 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> Outcome<()> {
     })
 }
 
-pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<()> {
+pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<()> {
     let (revision, target, nested) = Editor(source).rollback(version).await?;
     if let Some(key) = nested {
         print_message(&format!(
@@ -104,7 +104,7 @@ pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i6
     Ok(())
 }
 
-pub(super) async fn forget(source: &EtcdSource, name: &str) -> Outcome<()> {
+pub(super) async fn forget(source: &EtcdSource, name: &str) -> CliResult<()> {
     source.forget_history().await?;
     print_message(&format!(
         "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gocore_etcd_core::{Client, Range};
 use serde::Serialize;
 
-use crate::failure::Outcome;
+use crate::failure::CliResult;
 use crate::output::Output;
 
 const PAGE: u32 = 1000;
@@ -19,7 +19,7 @@ struct Configuration {
 }
 
 /// The values of a nested configuration count as those of the outer one, which loads them too.
-pub(super) async fn run(client: &Client, output: Output) -> Outcome<()> {
+pub(super) async fn run(client: &Client, output: Output) -> CliResult<()> {
     let prefix = client.key(["config"]) + "/";
     let mut found = BTreeMap::<String, Configuration>::new();
     let mut next = Some(Range::prefix(prefix.as_str()).keys_only().limit(PAGE));

@@ -10,12 +10,12 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use gocore_etcd_core::config::engine::{Editor, Nested, Replaced, Written};
+use gocore_etcd_core::config::engine::{Editor, Nested, RawValue, Replaced};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
 use self::history::Recording;
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, json_text, text};
 
 /// Read, change and follow configurations
@@ -162,7 +162,7 @@ enum Command {
     },
 }
 
-pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> Outcome<ExitCode> {
+pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<ExitCode> {
     let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
     let open = |name: &str| client.config_source_with(name, options);
     match arguments.command {
@@ -219,7 +219,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
 }
 
 /// Loads the document, and prints its warnings.
-async fn load(source: &EtcdSource) -> Outcome<Document> {
+async fn load(source: &EtcdSource) -> CliResult<Document> {
     source.load().await.map(warned).map_err(|error| match error.kind() {
         ErrorKind::Malformed => {
             Failure::new(failure::MALFORMED, format!("{error}; `config set` or `unset` repairs it"))
@@ -233,7 +233,7 @@ fn warned(document: Document) -> Document {
     document
 }
 
-async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Output) -> Outcome<()> {
+async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Output) -> CliResult<()> {
     let document = load(source).await?;
     let Some(path) = path else {
         if !output.json {
@@ -243,7 +243,7 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
         return json_text(&document.to_json());
     };
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
-    let value = document.written().find(&path).ok_or_else(not_found)?;
+    let value = document.raw().find(&path).ok_or_else(not_found)?;
     if !output.json {
         return text(&(value::shown(&value) + "\n"));
     }
@@ -252,7 +252,7 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
 }
 
 fn changed_by_json(document: &Document) -> Vec<String> {
-    Written::Map((*document.written()).clone()).changed_by_json("")
+    RawValue::Map((*document.raw()).clone()).changed_by_json("")
 }
 
 /// The warnings do not contain the values, which may be secrets.
@@ -264,7 +264,7 @@ fn warn_of_json(paths: &[String]) {
     }
 }
 
-async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> Outcome<()> {
+async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> CliResult<()> {
     let value = if is_string { value::string(given) } else { value::parse(given) };
     match Editor(source).set(path, &value).await? {
         Replaced::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
@@ -279,7 +279,7 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
     Ok(())
 }
 
-async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> {
+async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> CliResult<()> {
     let revision = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
         ErrorKind::InvalidArgument if nested == Nested::Refuse => {
             Failure::new(failure::USAGE, format!("{error}; nothing was deleted: give --recursive or --keep-nested"))
@@ -290,7 +290,7 @@ async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> Outcome<()> 
     Ok(())
 }
 
-async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> Outcome<()> {
+async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> CliResult<()> {
     let document = file::read(file)?;
     let revision = if recursive {
         source.save(&document).await?
@@ -325,7 +325,7 @@ async fn diff(
     malformed: &str,
     label: &str,
     recursive: bool,
-) -> Outcome<bool> {
+) -> CliResult<bool> {
     let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
     warn_of_kept_keys(nested);
     let stored = warned(stored);
@@ -337,14 +337,14 @@ async fn diff(
     Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
 }
 
-async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> Outcome<bool> {
+async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<bool> {
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
     let (document, malformed) = Editor(source).load_readable_version(version).await?;
     document.warnings().iter().for_each(|warning| print_message(&format!("warning: {label}: {warning}")));
     diff(source, name, &document, &malformed, &label, true).await
 }
 
-async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
+async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
     let (mut watch, mut warned) = (source.watch()?, BTreeSet::new());
     loop {
         let change = match watch.next().await {
@@ -357,7 +357,7 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
                 continue;
             }
         };
-        let values = change.document.as_ref().map(Document::written);
+        let values = change.document.as_ref().map(Document::raw);
         if output.json {
             let paths = change.document.as_ref().map(changed_by_json).unwrap_or_default();
             warn_of_json(&paths.into_iter().filter(|path| warned.insert(path.clone())).collect::<Vec<_>>());
@@ -372,7 +372,7 @@ async fn watch(source: &EtcdSource, output: Output) -> Outcome<()> {
         }
         for path in &change.changed {
             // A map with values is in the place of a value that was removed.
-            let is_leaf = |value: &Written| !matches!(value, Written::Map(map) if !map.entries.is_empty());
+            let is_leaf = |value: &RawValue| !matches!(value, RawValue::Map(map) if !map.entries.is_empty());
             let value = values.as_ref().and_then(|values| values.find(path)).filter(is_leaf);
             let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::shown(&value)));
             output.event(&(), |()| format!("{}  {path} {value}", change.revision))?;

@@ -1,56 +1,56 @@
 //! Values on the command line: parsing and printing them.
 
 use gocore_etcd_core::Document;
-use gocore_etcd_core::config::engine::Written;
+use gocore_etcd_core::config::engine::RawValue;
 use gocore_etcd_core::config::{Map, Value};
 
 /// Takes the argument as a string, without parsing it as YAML.
-pub(super) fn string(given: &str) -> Written {
+pub(super) fn string(given: &str) -> RawValue {
     (&Value::from(given)).into()
 }
 
 /// Reads a value as it is written in a YAML file. It is a string if it is not YAML, or if YAML would drop a part of it,
 /// such as a comment, a tag or an anchor.
-pub(super) fn parse(given: &str) -> Written {
+pub(super) fn parse(given: &str) -> RawValue {
     let is_one_line = !given.is_empty() && !given.contains(['\n', '\r']) && given.trim() == given;
     let document = Document::from_yaml(&format!("value: {given}")).ok();
     let document = document.filter(|document| is_one_line && document.warnings().is_empty());
-    let is_whole = |value: &Written| match value {
-        Written::Scalar { text: Some(text), .. } => text == given || given.starts_with("!!"),
-        Written::Scalar { .. } => {
+    let is_whole = |value: &RawValue| match value {
+        RawValue::Scalar { text: Some(text), .. } => text == given || given.starts_with("!!"),
+        RawValue::Scalar { .. } => {
             given.starts_with("!!")
                 || ['"', '\''].iter().any(|quote| given.starts_with(*quote) && given.ends_with(*quote))
         }
-        Written::List(_) => given.starts_with('[') && given.ends_with(']'),
+        RawValue::List(_) => given.starts_with('[') && given.ends_with(']'),
         // `{name}` is a template, not a map whose key has no value.
-        Written::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(is_omitted),
-        Written::Variable { .. } => false,
+        RawValue::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(is_omitted),
+        RawValue::Variable { .. } => false,
     };
-    let value = document.and_then(|document| document.written().find("value"));
+    let value = document.and_then(|document| document.raw().find("value"));
     value.filter(is_whole).unwrap_or_else(|| string(given))
 }
 
-fn is_omitted(value: &Written) -> bool {
-    matches!(value, Written::Scalar { value: Value::Null, text } if text.as_ref().is_none_or(String::is_empty))
+fn is_omitted(value: &RawValue) -> bool {
+    matches!(value, RawValue::Scalar { value: Value::Null, text } if text.as_ref().is_none_or(String::is_empty))
 }
 
 /// A value for people: a string as it is, a map as YAML, and everything else on one line.
-pub(super) fn shown(value: &Written) -> String {
+pub(super) fn shown(value: &RawValue) -> String {
     match value {
-        Written::Scalar { value: Value::Text(text), .. } => text.clone(),
-        Written::Map(map) if !map.entries.is_empty() => {
-            Document::from_written(map.clone()).to_yaml().trim_end().to_owned()
+        RawValue::Scalar { value: Value::Text(text), .. } => text.clone(),
+        RawValue::Map(map) if !map.entries.is_empty() => {
+            Document::from_raw(map.clone()).to_yaml().trim_end().to_owned()
         }
         _ => in_line(value),
     }
 }
 
 /// Formats a value on one line as JSON, but with numbers and booleans as they were written.
-fn in_line(value: &Written) -> String {
+fn in_line(value: &RawValue) -> String {
     match value {
-        Written::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),
-        Written::List(items) => format!("[{}]", items.iter().map(in_line).collect::<Vec<_>>().join(",")),
-        Written::Map(map) => {
+        RawValue::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),
+        RawValue::List(items) => format!("[{}]", items.iter().map(in_line).collect::<Vec<_>>().join(",")),
+        RawValue::Map(map) => {
             let entry = |(key, value): (&String, _)| format!("{}:{}", to_json(&key.as_str().into()), in_line(value));
             format!("{{{}}}", map.entries.iter().map(entry).collect::<Vec<_>>().join(","))
         }

@@ -17,7 +17,7 @@ use tokio_rustls::TlsConnector;
 use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
-use crate::failure::Outcome;
+use crate::failure::CliResult;
 use crate::http as web;
 use crate::settings::duration;
 use crate::stderr::Stderr;
@@ -74,7 +74,7 @@ fn script(text: &str) -> Result<String, &'static str> {
 
 impl Checks {
     /// Builds the health check from the flags. None if there is nothing to check.
-    pub(super) fn health_check(self) -> Outcome<Option<HealthCheck>> {
+    pub(super) fn health_check(self) -> CliResult<Option<HealthCheck>> {
         let Self { check: uri, check_command: command, .. } = self;
         if uri.is_none() && command.is_none() {
             return Ok(None);

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 pub(crate) use self::state::Verdict;
 use self::state::{Action, Event, State};
-use crate::failure::Outcome;
+use crate::failure::CliResult;
 use crate::signals::{Signals, set_command_running};
 use crate::watchdog::{Forked, Program, Progress, Watchdog};
 
@@ -32,17 +32,17 @@ pub(crate) struct Supervisor {
 
 impl Supervisor {
     /// Must be called within the runtime.
-    pub(crate) fn new(forked: Forked, signals: Signals) -> Outcome<Self> {
+    pub(crate) fn new(forked: Forked, signals: Signals) -> CliResult<Self> {
         Ok(Self { watchdog: forked.connect()?, signals })
     }
 
     /// Waits for `work` while no command runs. A signal cancels it and returns a failure with the signal's exit code.
-    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+    pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = CliResult<T>>) -> CliResult<T> {
         self.signals.interruptible(work).await
     }
 
     /// Runs a command under a lock or leadership, and kills it when that is lost. Otherwise like [`Supervisor::run`].
-    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> Outcome<Verdict> {
+    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> CliResult<Verdict> {
         self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
     }
 
@@ -55,7 +55,7 @@ impl Supervisor {
     ///
     /// # Cancel safety
     /// The command keeps running until [`Supervisor::finish`].
-    pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> Outcome<Verdict> {
+    pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> CliResult<Verdict> {
         self.supervise(program, || None, pending(), withdraw).await
     }
 
@@ -66,7 +66,7 @@ impl Supervisor {
         remaining: impl Fn() -> Option<Duration>,
         loss: impl Future<Output = bool>,
         withdraw: impl Future<Output = ()>,
-    ) -> Outcome<Verdict> {
+    ) -> CliResult<Verdict> {
         let Self { watchdog, signals } = self;
         set_command_running(true);
         watchdog.start(program, remaining()).await?;

@@ -42,7 +42,7 @@ pub(crate) use self::message::Program;
 use self::message::{Report, Request};
 pub(crate) use self::tree::descendants_of;
 use self::witness::Witness;
-use crate::failure::{self, Failure, Outcome};
+use crate::failure::{self, CliResult, Failure};
 
 /// An upper bound for the file descriptors that this program opens before it forks, which get the lowest free numbers.
 const MAX_OWN_FD: RawFd = 1024;
@@ -78,7 +78,7 @@ pub(crate) enum Progress {
 
 impl Forked {
     /// Forks the watchdog and the witness. This process must have only one thread.
-    pub(crate) fn new(options: Options) -> Outcome<Self> {
+    pub(crate) fn new(options: Options) -> CliResult<Self> {
         let forked = (|| {
             let (ours, theirs) = UnixStream::pair()?;
             let (witness, questions) = Witness::pair()?;
@@ -95,7 +95,7 @@ impl Forked {
     }
 
     /// Connects to the watchdog. Must be called within the runtime.
-    pub(crate) fn connect(self) -> Outcome<Watchdog> {
+    pub(crate) fn connect(self) -> CliResult<Watchdog> {
         let connected = self.0.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.0));
         let (reports, requests) = connected.map_err(|error| failed(&error))?.into_split();
         Ok(Watchdog { reports: BufReader::new(reports).lines(), requests })
@@ -110,22 +110,22 @@ pub(crate) struct Watchdog {
 
 impl Watchdog {
     /// Starts a command. There must be none that still runs.
-    pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> Outcome<()> {
+    pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> CliResult<()> {
         self.request(&Request::Start { program, held_until: held_for.map(plan::after) }).await
     }
 
     /// Tells the watchdog how long the lock remains held without another renewal.
-    pub(crate) async fn held_for(&mut self, remaining: Duration) -> Outcome<()> {
+    pub(crate) async fn held_for(&mut self, remaining: Duration) -> CliResult<()> {
         self.request(&Request::HeldUntil(plan::after(remaining))).await
     }
 
     /// Passes a signal on to the command, unless it has received it already.
-    pub(crate) async fn signal(&mut self, signal: i32) -> Outcome<()> {
+    pub(crate) async fn signal(&mut self, signal: i32) -> CliResult<()> {
         self.request(&Request::Signal(signal)).await
     }
 
     /// Kills all processes.
-    pub(crate) async fn kill(&mut self) -> Outcome<()> {
+    pub(crate) async fn kill(&mut self) -> CliResult<()> {
         self.request(&Request::Kill).await
     }
 
@@ -136,7 +136,7 @@ impl Watchdog {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn progress(&mut self) -> Outcome<Progress> {
+    pub(crate) async fn progress(&mut self) -> CliResult<Progress> {
         // An error also means an exit: the connection is reset if the watchdog was killed before it had read all
         // requests.
         let line = self.reports.next_line().await.ok().flatten();
@@ -149,7 +149,7 @@ impl Watchdog {
     }
 
     /// Waits until no process is left. Errors and cancel safety are those of [`Watchdog::progress`].
-    pub(crate) async fn wait(&mut self) -> Outcome<()> {
+    pub(crate) async fn wait(&mut self) -> CliResult<()> {
         while let Progress::Exited = self.progress().await? {}
         Ok(())
     }
@@ -160,7 +160,7 @@ impl Watchdog {
         while let Ok(Some(_)) = self.reports.next_line().await {}
     }
 
-    async fn request(&mut self, request: &Request) -> Outcome<()> {
+    async fn request(&mut self, request: &Request) -> CliResult<()> {
         let mut line = serde_json::to_vec(request).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
         line.push(b'\n');
         self.requests.write_all(&line).await.map_err(|_| died())

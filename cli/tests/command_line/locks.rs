@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Lock, Range};
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 use crate::shell::{Job, Shell, children};
 
@@ -18,7 +18,7 @@ async fn waiting_for_lock(shell: &Shell) -> usize {
 
 async fn next_owner(shell: &Shell) -> Lock {
     let next = shell.client.lock("a", Duration::from_secs(30));
-    tokio::time::timeout(SOON, next).await.expect("the lock is released").unwrap()
+    tokio::time::timeout(WAIT_TIMEOUT, next).await.expect("the lock is released").unwrap()
 }
 
 fn exists(pid: i32) -> bool {
@@ -132,7 +132,7 @@ async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
     Job::signal(job.pid(), libc::SIGSTOP);
     Job::signal(command, libc::SIGKILL);
     let ended = async || (!exists(command)).then_some(());
-    eventually(SOON, "the command ends", ended).await;
+    eventually(WAIT_TIMEOUT, "the command ends", ended).await;
     proxy.hold_requests();
     Job::signal(job.pid(), libc::SIGTERM);
     Job::signal(job.pid(), libc::SIGCONT);
@@ -152,7 +152,7 @@ async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "echo", "started"]);
     // Its key alone would not show that it has received etcd's response. It watches its session and the owner.
     let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
-    eventually(SOON, "it waits", is_waiting).await;
+    eventually(WAIT_TIMEOUT, "it waits", is_waiting).await;
     proxy.cut();
     // First the place in the queue is lost, then etcd is still unavailable.
     for _ in 0..2 {
@@ -171,7 +171,7 @@ async fn a_signal_while_waiting_leaves_the_queue() {
     let _held = shell.client.lock("a", Duration::from_secs(10)).await.unwrap();
     let mut job = shell.start(&["lock", "a", "--", "echo", "started"]);
     let queued = async || (waiting_for_lock(&shell).await == 2).then_some(());
-    eventually(SOON, "it waits", queued).await;
+    eventually(WAIT_TIMEOUT, "it waits", queued).await;
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.remaining_output().await, "");
     assert_eq!(job.exited().await.code(), Some(128 + 15));

@@ -37,10 +37,11 @@ async fn locks_shows_who_holds_and_who_waits_and_on_which_host() {
     let waiting = shell.client.clone();
     let waits = tokio::spawn(async move { waiting.lock("jobs/a", TTL).await });
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-    let locks = gocore_etcd_tests::eventually(gocore_etcd_tests::fixtures::SOON, "two contenders", async || {
-        let locks = parsed(&shell.run(&["locks", "--json"]).await.out);
-        (locks.as_array()?.len() == 2).then_some(locks)
-    });
+    let locks =
+        gocore_etcd_tests::eventually(gocore_etcd_tests::fixtures::WAIT_TIMEOUT, "two contenders", async || {
+            let locks = parsed(&shell.run(&["locks", "--json"]).await.out);
+            (locks.as_array()?.len() == 2).then_some(locks)
+        });
     let locks = locks.await;
     assert_eq!([&locks[0]["state"], &locks[1]["state"]], ["held", "waiting"]);
     assert_eq!((&locks[0]["name"], &locks[0]["token"]), (&"jobs/a".into(), &held.token().into()));

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use gocore_etcd_tests::documents::blocks_of;
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 use crate::shell::{Job, Shell};
 
@@ -38,7 +38,7 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
             let found = shell.client.discover("billing").await.unwrap().instances;
             (found.iter().filter(|instance| instance.id == "machine").count() == wanted).then_some(())
         };
-        eventually(SOON, "the instance", has_count).await;
+        eventually(WAIT_TIMEOUT, "the instance", has_count).await;
         if wanted == 1 {
             Job::signal(job.pid(), libc::SIGTERM);
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -12,7 +12,7 @@ use crate::shell::{Job, Shell, children};
 
 async fn until_registered(shell: &Shell, wanted: usize) {
     let has_count = async || (shell.client.discover("api").await.unwrap().instances.len() == wanted).then_some(());
-    eventually(SOON, "the instances", has_count).await;
+    eventually(WAIT_TIMEOUT, "the instances", has_count).await;
 }
 
 #[tokio::test]
@@ -180,7 +180,8 @@ async fn a_running_check_command_does_not_survive_the_program() {
     let mut job = shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..]].concat());
     assert_eq!(job.line().await, "checking");
     // The watchdog, the witness, the check and its watcher, which starts last.
-    eventually(SOON, "the check has its watcher", async || (children(job.pid()).len() >= 4).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the check has its watcher", async || (children(job.pid()).len() >= 4).then_some(()))
+        .await;
     Job::signal(job.pid(), libc::SIGKILL);
     assert_eq!(job.remaining_output().await, "");
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdout, Command};
@@ -82,7 +82,7 @@ impl Shell {
 
     /// Runs `gocore-etcd` until it exits.
     pub(crate) async fn run(&self, arguments: &[&str]) -> Finished {
-        let output = timeout(SOON, self.command(arguments).output()).await;
+        let output = timeout(WAIT_TIMEOUT, self.command(arguments).output()).await;
         let output = output.unwrap_or_else(|_| panic!("{arguments:?} does not exit")).expect("it starts");
         Finished {
             code: output.status.code().expect("an exit code"),
@@ -140,26 +140,26 @@ impl Job {
     /// The next line that it prints.
     pub(crate) async fn line(&mut self) -> String {
         let mut line = String::new();
-        timeout(SOON, self.out.read_line(&mut line)).await.expect("a line in time").expect("UTF-8");
+        timeout(WAIT_TIMEOUT, self.out.read_line(&mut line)).await.expect("a line in time").expect("UTF-8");
         line.trim_end().to_owned()
     }
 
     /// The next line on standard error.
     pub(crate) async fn message(&mut self) -> String {
         let mut line = String::new();
-        timeout(SOON, self.err.read_line(&mut line)).await.expect("a message in time").expect("UTF-8");
+        timeout(WAIT_TIMEOUT, self.err.read_line(&mut line)).await.expect("a message in time").expect("UTF-8");
         line
     }
 
     /// Waits until no process is left that could still print something, and returns the rest of the output.
     pub(crate) async fn remaining_output(&mut self) -> String {
         let mut rest = String::new();
-        timeout(SOON, self.out.read_to_string(&mut rest)).await.expect("all processes exit").expect("UTF-8");
+        timeout(WAIT_TIMEOUT, self.out.read_to_string(&mut rest)).await.expect("all processes exit").expect("UTF-8");
         rest
     }
 
     pub(crate) async fn exited(&mut self) -> ExitStatus {
-        timeout(SOON, self.child.wait()).await.expect("it exits").expect("a status")
+        timeout(WAIT_TIMEOUT, self.child.wait()).await.expect("it exits").expect("a status")
     }
 
     /// Sends a signal to the process, or to the group if `pid` is negative.

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 use crate::shell::{Job, Shell, children};
 
@@ -126,7 +126,8 @@ async fn as_process_1_it_reaps_orphans() {
     job.line().await;
     let orphan = children(children(job.pid())[0])[0];
     Job::signal(orphan, libc::SIGKILL);
-    eventually(SOON, "it is reaped", async || (!fs::exists(format!("/proc/{orphan}")).unwrap()).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is reaped", async || (!fs::exists(format!("/proc/{orphan}")).unwrap()).then_some(()))
+        .await;
     assert!(job.child.try_wait().unwrap().is_none());
 }
 
@@ -141,7 +142,7 @@ async fn ctrl_c_after_the_exit_of_the_command_terminates_the_program_by_sigint()
     let mut job = shell.start(&[&register[..], &[&script, directory.path().to_str().unwrap()]].concat());
     assert_eq!(job.line().await, "left");
     let is_gone = async || shell.client.discover("api").await.unwrap().instances.is_empty().then_some(());
-    eventually(SOON, "the exit is noticed", is_gone).await;
+    eventually(WAIT_TIMEOUT, "the exit is noticed", is_gone).await;
     Job::signal(job.pid(), libc::SIGINT);
     fs::write(directory.path().join("end"), "").unwrap();
     assert_eq!(job.exited().await.signal(), Some(libc::SIGINT));

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Stdio;
 
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Etcd, eventually};
 
 use crate::shell::{Job, Shell};
@@ -17,7 +17,7 @@ async fn with_etcd(folder: &tempfile::TempDir) -> Shell {
 
 async fn until_removed(folder: &tempfile::TempDir) {
     let is_empty = async || fs::read_dir(folder.path()).unwrap().next().is_none().then_some(());
-    eventually(SOON, "the data is removed", is_empty).await;
+    eventually(WAIT_TIMEOUT, "the data is removed", is_empty).await;
 }
 
 #[tokio::test]

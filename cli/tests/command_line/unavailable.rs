@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use serde_json::Value;
 
 use crate::shell::{Job, Shell};
@@ -45,7 +45,8 @@ async fn a_lazy_service_starts_at_once_and_is_registered_later() {
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sh", "-c", script]);
     assert_eq!(job.line().await, "ready");
     proxy.pass();
-    eventually(SOON, "the instance", async || shell.client.discover("api").await.unwrap().instances.pop()).await;
+    eventually(WAIT_TIMEOUT, "the instance", async || shell.client.discover("api").await.unwrap().instances.pop())
+        .await;
 }
 
 #[tokio::test]
@@ -54,7 +55,7 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_is_69() {
     let _held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
     let mut job = shell.start(&["lock", "a", "--timeout", "3", "--", "echo", "started"]);
     let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
-    eventually(SOON, "it waits", queued).await;
+    eventually(WAIT_TIMEOUT, "it waits", queued).await;
     proxy.black_hole();
     assert_eq!(job.exited().await.code(), Some(69));
 }

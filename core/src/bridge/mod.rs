@@ -45,7 +45,7 @@ pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unrea
 pub use fork::{ForkGuarded, Generation};
 pub use health_check::{CheckRequest, health_check};
 pub use log::{Log, LogLevel, LogRecord};
-pub use op::{CancelToken, Limit, Operation};
+pub use op::{CancelToken, Operation, Timeout};
 pub use panic_guard::{guarded, panic_for_a_test};
 pub use per_process::PerProcess;
 pub use queue::{Buffer, CompletionQueue};

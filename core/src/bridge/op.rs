@@ -16,30 +16,30 @@ use crate::time::Deadline;
 
 /// The timeout of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Limit {
+pub enum Timeout {
     /// The default of the call.
     Default,
     /// The operation times out after this duration.
     After(Duration),
-    /// No limit.
+    /// No timeout.
     Never,
 }
 
-impl Limit {
+impl Timeout {
     pub(super) fn deadline(self) -> Deadline {
         match self {
-            Limit::After(duration) => Deadline::after(duration),
-            Limit::Default | Limit::Never => Deadline::NEVER,
+            Timeout::After(duration) => Deadline::after(duration),
+            Timeout::Default | Timeout::Never => Deadline::NEVER,
         }
     }
 
     /// The timeout of a single request. None: the client's default.
     pub fn for_request(self) -> Option<Duration> {
         match self {
-            Limit::Default => None,
-            Limit::After(duration) => Some(duration),
+            Timeout::Default => None,
+            Timeout::After(duration) => Some(duration),
             // A request always has a timeout. A year has the same effect as none.
-            Limit::Never => Some(Duration::from_secs(365 * 24 * 3600)),
+            Timeout::Never => Some(Duration::from_secs(365 * 24 * 3600)),
         }
     }
 }
@@ -84,12 +84,12 @@ impl Operation {
     pub fn start<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,
-        limit: Limit,
+        timeout: Timeout,
         cancel: CancelToken,
         work: impl Future<Output = Result<T>> + Send + 'static,
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> Self {
-        let (operation, work) = Self::prepare(op, false, limit, cancel, work, complete);
+        let (operation, work) = Self::prepare(op, false, timeout, cancel, work, complete);
         runtime.spawn(work);
         operation
     }
@@ -100,12 +100,12 @@ impl Operation {
     pub fn prepare<T: Send + 'static>(
         op: &'static str,
         writes: bool,
-        limit: Limit,
+        timeout: Timeout,
         cancel: CancelToken,
         work: impl Future<Output = Result<T>> + Send + 'static,
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> (Self, Work) {
-        let deadline = limit.deadline();
+        let deadline = timeout.deadline();
         let abandoned = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
         let completion = Completion { op, complete: Some(complete), of: std::marker::PhantomData };
         let fired = cancel.0.clone();
@@ -140,7 +140,7 @@ impl Operation {
     pub fn run<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,
-        limit: Limit,
+        timeout: Timeout,
         cancel: CancelToken,
         work: impl Future<Output = Result<T>> + Send + 'static,
     ) -> Result<T> {
@@ -148,7 +148,7 @@ impl Operation {
         let done = Arc::new(OnceLock::new());
         let sender = done.clone();
         let complete = move |result| drop(sender.set(Mutex::new(Some(result))));
-        let (_, work) = Self::prepare(op, false, limit, cancel, work, complete);
+        let (_, work) = Self::prepare(op, false, timeout, cancel, work, complete);
         let result = locked(runtime.wait_for(work, Duration::MAX, |_| done.wait())).take();
         result.unwrap_or_else(|| Err(Error::new(ErrorKind::Internal, op).with_detail("no completion came")))
     }

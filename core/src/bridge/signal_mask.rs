@@ -35,12 +35,12 @@ pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'st
     Ok(())
 }
 
-/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or `limit`
+/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or `timeout`
 /// has elapsed. The caller must have asked them to exit.
-pub fn wait_for_threads(limit: Duration, may_end: impl Fn() -> bool) {
+pub fn wait_for_threads(timeout: Duration, may_end: impl Fn() -> bool) {
     const CHECK_INTERVAL: Duration = Duration::from_micros(200);
     let began = Instant::now();
-    while may_end() && began.elapsed() < limit {
+    while may_end() && began.elapsed() < timeout {
         let mut threads = locked(THREADS.get());
         let (ended, running): (Vec<_>, Vec<_>) = threads.drain(..).partition(JoinHandle::is_finished);
         threads.extend(running);

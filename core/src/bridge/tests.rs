@@ -15,10 +15,10 @@ fn runtime() -> Runtime {
 #[test]
 fn the_process_shares_one_runtime_and_starts_another_after_its_shutdown() {
     let first = runtime();
-    let value = Operation::run(&first, "test", Limit::Default, CancelToken::new(), async { Ok(7) });
+    let value = Operation::run(&first, "test", Timeout::Default, CancelToken::new(), async { Ok(7) });
     assert_eq!(value.expect("runs"), 7);
     drop(first);
-    let value = Operation::run(&runtime(), "test", Limit::Default, CancelToken::new(), async { Ok(8) });
+    let value = Operation::run(&runtime(), "test", Timeout::Default, CancelToken::new(), async { Ok(8) });
     assert_eq!(value.expect("runs again"), 8);
 }
 
@@ -27,7 +27,7 @@ fn an_operation_completes_exactly_once_however_it_ends() {
     let runtime = runtime();
     let completions = Arc::new(AtomicUsize::new(0));
     let (done, ended) = std::sync::mpsc::channel();
-    let start = |limit: Limit, panics: bool, cancels: bool| {
+    let start = |timeout: Timeout, panics: bool, cancels: bool| {
         let (completions, done) = (completions.clone(), done.clone());
         let token = CancelToken::new();
         let work = async move {
@@ -35,7 +35,7 @@ fn an_operation_completes_exactly_once_however_it_ends() {
             std::future::pending::<()>().await;
             Ok(())
         };
-        let operation = Operation::start(&runtime, "test", limit, token, work, move |result| {
+        let operation = Operation::start(&runtime, "test", timeout, token, work, move |result| {
             completions.fetch_add(1, Ordering::SeqCst);
             done.send(result.expect_err("never succeeds").kind()).expect("waited for");
         });
@@ -45,9 +45,9 @@ fn an_operation_completes_exactly_once_however_it_ends() {
         }
         ended.recv_timeout(Duration::from_secs(10)).expect("completes")
     };
-    assert_eq!(start(Limit::Never, false, true), ErrorKind::Cancelled);
-    assert_eq!(start(Limit::After(Duration::from_millis(10)), false, false), ErrorKind::DeadlineExceeded);
-    assert_eq!(start(Limit::Never, true, false), ErrorKind::Internal);
+    assert_eq!(start(Timeout::Never, false, true), ErrorKind::Cancelled);
+    assert_eq!(start(Timeout::After(Duration::from_millis(10)), false, false), ErrorKind::DeadlineExceeded);
+    assert_eq!(start(Timeout::Never, true, false), ErrorKind::Internal);
     assert_eq!(completions.load(Ordering::SeqCst), 3);
 }
 
@@ -56,18 +56,18 @@ fn a_campaign_that_times_out_reports_that_etcd_is_unreachable() {
     let runtime = runtime();
     // Nothing listens on this port.
     let config = ClientConfig::new(["127.0.0.1:1"]).lazy(true);
-    let run = |limit, work: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>| {
-        Operation::run(&runtime, "test", limit, CancelToken::new(), work)
+    let run = |timeout, work: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>| {
+        Operation::run(&runtime, "test", timeout, CancelToken::new(), work)
     };
     let (connected, client) = std::sync::mpsc::channel();
     let connect = async move {
         connected.send(Client::connect(config).await?).expect("waited for");
         Ok(())
     };
-    run(Limit::Never, Box::pin(connect)).expect("lazy");
+    run(Timeout::Never, Box::pin(connect)).expect("lazy");
     let client = client.recv().expect("connected");
     let campaign = async move { client.campaign("e", "a", Duration::from_secs(9)).await.map(drop) };
-    let error = run(Limit::After(Duration::from_secs(2)), Box::pin(campaign)).expect_err("there is no server");
+    let error = run(Timeout::After(Duration::from_secs(2)), Box::pin(campaign)).expect_err("there is no server");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
     assert!(error.to_string().contains("cannot be reached") && error.to_string().contains("127.0.0.1:1"), "{error}");
 }
@@ -78,8 +78,8 @@ fn a_completion_that_panics_affects_no_other_operation() {
     let log = Log::new(LogLevel::Error);
     log.listen(|| {});
     let ends = |_: Result<(), Error>| panic!("in a completion");
-    Operation::start(&runtime, "test", Limit::Never, CancelToken::new(), async { Ok(()) }, ends);
-    let next = Operation::run(&runtime, "test", Limit::Never, CancelToken::new(), async { Ok(7) });
+    Operation::start(&runtime, "test", Timeout::Never, CancelToken::new(), async { Ok(()) }, ends);
+    let next = Operation::run(&runtime, "test", Timeout::Never, CancelToken::new(), async { Ok(7) });
     assert_eq!(next.expect("runs"), 7);
     // The thread that waited ran its own work, possibly before the other.
     let end = Instant::now() + Duration::from_secs(10);
@@ -135,7 +135,7 @@ fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
         let leaked = Arc::strong_count(&shared) == 2;
         let new = Runtime::shared("test");
         let works = new.is_ok_and(|new| {
-            Operation::run(&new, "test", Limit::After(Duration::from_secs(5)), CancelToken::new(), async { Ok(()) })
+            Operation::run(&new, "test", Timeout::After(Duration::from_secs(5)), CancelToken::new(), async { Ok(()) })
                 .is_ok()
         });
         let code = i32::from(!refused) + 2 * i32::from(!leaked) + 4 * i32::from(!works);

@@ -6,7 +6,7 @@ use super::{Handle, Newest, Writer};
 use crate::error;
 use crate::kv_client::Snapshot;
 use crate::sync::locked;
-use crate::tasks::Reading;
+use crate::tasks::PendingRead;
 use crate::time::Deadline;
 
 /// How long to wait for etcd.
@@ -37,7 +37,7 @@ pub(crate) struct CacheFallback {
     was_read: bool,
     /// The cache is used once both deadlines have passed: that of `FIRST_WAIT` and that of `LATER_WAIT`.
     due: [Deadline; 2],
-    reading: Reading<Result<Option<Cached>, String>>,
+    reading: PendingRead<Result<Option<Cached>, String>>,
 }
 
 impl CacheFallback {
@@ -47,7 +47,7 @@ impl CacheFallback {
         let due = range.as_ref().map_or(Deadline::NEVER, |range| {
             *locked(&range.directory.due).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
         });
-        Self { range, due: [due, Deadline::after(LATER_WAIT)], reading: Reading::none(), was_read: false }
+        Self { range, due: [due, Deadline::after(LATER_WAIT)], reading: PendingRead::none(), was_read: false }
     }
 
     /// etcd has responded, possibly with an error. So the cache is not used.

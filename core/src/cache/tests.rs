@@ -158,17 +158,17 @@ async fn a_program_that_starts_several_things_waits_for_etcd_once() {
     range(&config, &tasks).keep(stamp(1), state(1));
     close(&tasks).await;
     let cached = range(&config, &Tasks::new());
-    let begun = async || {
-        let begun = tokio::time::Instant::now();
+    let started = async || {
+        let started = tokio::time::Instant::now();
         cached.fallback().cached().await;
-        begun.elapsed()
+        started.elapsed()
     };
-    assert!(begun().await >= Duration::from_millis(500));
-    assert!(begun().await < Duration::from_millis(300));
+    assert!(started().await >= Duration::from_millis(500));
+    assert!(started().await < Duration::from_millis(300));
     let mut fallback = cached.fallback();
     fallback.cached().await;
     fallback.end();
-    assert!(begun().await >= Duration::from_millis(500), "etcd has answered");
+    assert!(started().await >= Duration::from_millis(500), "etcd has answered");
 }
 
 #[tokio::test]

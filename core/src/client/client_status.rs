@@ -18,7 +18,7 @@ impl Client {
     pub fn status(&self) -> ClientStatus {
         let (transport, monitor) = (self.kv_client().transport(), self.monitor());
         let (connected, since) = transport.connected_since();
-        let held = |kind| monitor.holdings(kind);
+        let held = |kind| monitor.status_entries(kind);
         ClientStatus {
             connected: connected && !self.tasks().is_closing(),
             since,

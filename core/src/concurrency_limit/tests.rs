@@ -15,11 +15,11 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
     let mut state = State::new(MAX);
     let mut pauses = Vec::new();
     while state.limit > 1 {
-        let begun: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
-        assert_eq!(begun.len() as u32, state.limit);
+        let started: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
+        assert_eq!(started.len() as u32, state.limit);
         // All of them fail, which is one failure.
-        pauses.push(begun.iter().filter_map(|reductions| state.ended(*reductions, true)).max().expect("a pause"));
-        begun.iter().for_each(|_| {
+        pauses.push(started.iter().filter_map(|reductions| state.ended(*reductions, true)).max().expect("a pause"));
+        started.iter().for_each(|_| {
             state.left();
         });
     }

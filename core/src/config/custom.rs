@@ -127,7 +127,7 @@ impl CustomSource {
     }
 
     /// Loads, or saves `document`.
-    async fn ask(&self, document: Option<Document>) -> Result<Document> {
+    async fn call(&self, document: Option<Document>) -> Result<Document> {
         let (op, saves) = (op_of(document.as_ref()), document.is_some());
         let (reply, replied) = oneshot::channel();
         let asking = async {
@@ -149,8 +149,8 @@ impl CustomSource {
         })
     }
 
-    async fn ask_outside_of_watches(&self, document: Option<Document>) -> Result<Document> {
-        let answer = self.ask(document).await;
+    async fn call_outside_of_watches(&self, document: Option<Document>) -> Result<Document> {
+        let answer = self.call(document).await;
         self.0.uses.fetch_add(1, Ordering::Relaxed);
         answer
     }
@@ -161,9 +161,9 @@ impl CustomSource {
 async fn with_texts_of(document: Document, original: &dyn Source) -> Document {
     // The program may be able to read what `original` cannot, such as an encrypted file.
     let Ok(original) = original.load().await else { return document };
-    let mut written = (*document.written()).clone();
-    written.keep_texts_of(&original.written());
-    Document::from_written(written).with_warnings(document.warnings().to_vec())
+    let mut raw = (*document.raw()).clone();
+    raw.keep_texts_of(&original.raw());
+    Document::from_raw(raw).with_warnings(document.warnings().to_vec())
 }
 
 impl Source for CustomSource {
@@ -173,7 +173,7 @@ impl Source for CustomSource {
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
         async {
-            let loaded = self.ask_outside_of_watches(None).await;
+            let loaded = self.call_outside_of_watches(None).await;
             if loaded.as_ref().is_err_and(|error| error.kind() != ErrorKind::NotFound) {
                 // A manager relies on the watch to report the failure and to try again.
                 self.0.notifier.watches.send_replace(());
@@ -188,7 +188,7 @@ impl Source for CustomSource {
             if !self.0.options.is_writable {
                 return Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name()));
             }
-            self.ask_outside_of_watches(Some(document.clone())).await.map(|_| 0)
+            self.call_outside_of_watches(Some(document.clone())).await.map(|_| 0)
         }
         .boxed()
     }
@@ -250,7 +250,7 @@ impl Poller {
             }
             let uses = self.source.0.uses.load(Ordering::Relaxed);
             self.pending_load.start();
-            let loaded = match self.source.ask(None).await {
+            let loaded = match self.source.call(None).await {
                 Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
                 loaded => loaded.map(Some),
             };

@@ -12,8 +12,8 @@ use std::sync::LazyLock;
 
 use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
 
+use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
-use super::written::{Written, WrittenMap};
 use access::{Items, Variant};
 use entries::Entries;
 use fields::Fields;
@@ -78,7 +78,7 @@ pub(crate) struct Node<'de> {
     /// The source text of a boolean or number.
     text: Option<&'de str>,
     /// An environment variable's string parsed as YAML, for use where a list or a map is expected.
-    parsed: Option<&'de Written>,
+    parsed: Option<&'de RawValue>,
 }
 
 #[derive(Clone, Copy)]
@@ -89,8 +89,8 @@ pub(super) enum Kind<'de> {
     Uint(u64),
     Float(f64),
     Text(&'de str),
-    List(&'de [Written]),
-    Map(&'de WrittenMap),
+    List(&'de [RawValue]),
+    Map(&'de RawMap),
 }
 
 impl<'de> From<Kind<'de>> for Node<'de> {
@@ -105,19 +105,19 @@ impl<'de> From<&'de str> for Node<'de> {
     }
 }
 
-impl<'de> From<&'de WrittenMap> for Node<'de> {
-    fn from(map: &'de WrittenMap) -> Self {
+impl<'de> From<&'de RawMap> for Node<'de> {
+    fn from(map: &'de RawMap) -> Self {
         Kind::Map(map).into()
     }
 }
 
-impl<'de> From<&'de Written> for Node<'de> {
-    fn from(written: &'de Written) -> Self {
-        let (value, text) = match written {
-            Written::List(items) => return Kind::List(items).into(),
-            Written::Map(map) => return map.into(),
-            Written::Scalar { value, text } => (value, text.as_deref()),
-            Written::Variable { text, parsed } => {
+impl<'de> From<&'de RawValue> for Node<'de> {
+    fn from(raw: &'de RawValue) -> Self {
+        let (value, text) = match raw {
+            RawValue::List(items) => return Kind::List(items).into(),
+            RawValue::Map(map) => return map.into(),
+            RawValue::Scalar { value, text } => (value, text.as_deref()),
+            RawValue::Variable { text, parsed } => {
                 return Self { parsed: Some(parsed), ..text.as_str().into() };
             }
         };
@@ -127,7 +127,7 @@ impl<'de> From<&'de Written> for Node<'de> {
             Value::Uint(value) => Self { text, ..Kind::Uint(*value).into() },
             Value::Float(value) => Self { text, ..Kind::Float(*value).into() },
             Value::Text(value) => value.as_str().into(),
-            // `Written::Scalar` never holds a list or a map.
+            // `RawValue::Scalar` never holds a list or a map.
             Value::Null | Value::List(_) | Value::Map(_) => Kind::Null.into(),
         }
     }
@@ -154,7 +154,7 @@ impl<'de> Node<'de> {
     }
 }
 
-static EMPTY: LazyLock<WrittenMap> = LazyLock::new(WrittenMap::default);
+static EMPTY: LazyLock<RawMap> = LazyLock::new(RawMap::default);
 
 macro_rules! forward {
     ($to:ident: $($method:ident)*) => {
@@ -321,7 +321,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
 
 /// Deserializes an enum variant with content: a map whose only key is the variant's name.
 fn one_variant<'de, V: Visitor<'de>>(
-    map: &'de WrittenMap,
+    map: &'de RawMap,
     variants: &'static [&'static str],
     visitor: V,
 ) -> Result<V::Value, Mismatch> {

@@ -8,8 +8,8 @@ use serde::de::DeserializeOwned;
 
 use super::flatten::{Leaves, flat, flatten};
 use super::letter_case::lower;
+use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use super::written::{Written, WrittenMap};
 use super::{de, json, ser, yaml};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -24,7 +24,7 @@ pub struct Document {
     root: Map,
     revision: i64,
     /// How the values were written, for documents from a source; None if `root` has all information.
-    written: Option<Arc<WrittenMap>>,
+    raw: Option<Arc<RawMap>>,
     /// For how long there may have been a newer document when this one was read from a cache. None for any other.
     age: Option<Duration>,
     warnings: Vec<String>,
@@ -69,7 +69,7 @@ impl Document {
     /// `Malformed`, with the dotted path of the value that does not fit. The message never contains the value, which
     /// may be a secret.
     pub fn to<T: DeserializeOwned>(&self) -> Result<T> {
-        T::deserialize(de::Node::from(&*self.written()))
+        T::deserialize(de::Node::from(&*self.raw()))
             .map_err(|error| Error::new(ErrorKind::Malformed, OP).with_detail(error.to_string()))
     }
 
@@ -106,7 +106,7 @@ impl Document {
     /// Writes the nested document as YAML, for people, as a new configuration file has it. Numbers, booleans and nulls
     /// are written as they were read.
     pub fn to_yaml(&self) -> String {
-        yaml::write_document_as_written(&self.written())
+        yaml::write_document_as_written(&self.raw())
     }
 
     /// What was ignored when the document was read, each with its place: a tag such as `!secret`, or a second document
@@ -143,15 +143,15 @@ impl Document {
 
     /// Creates a document that also knows how its values were written.
     #[doc(hidden)]
-    pub fn from_written(written: WrittenMap) -> Self {
-        Self { root: written.values(), written: Some(Arc::new(written)), ..Self::default() }
+    pub fn from_raw(raw: RawMap) -> Self {
+        Self { root: raw.values(), raw: Some(Arc::new(raw)), ..Self::default() }
     }
 
     /// None if the text is neither a map nor empty.
     pub(super) fn from_parsed(parsed: yaml::Parsed) -> Option<Self> {
         let document = match parsed.value {
-            Written::Map(root) => Self::from_written(root),
-            Written::Scalar { value: Value::Null, .. } => Self::default(),
+            RawValue::Map(root) => Self::from_raw(root),
+            RawValue::Scalar { value: Value::Null, .. } => Self::default(),
             _ => return None,
         };
         Some(document.with_warnings(parsed.warnings.iter().map(ToString::to_string).collect()))
@@ -166,7 +166,7 @@ impl Document {
 
     /// The leaves as they are stored in etcd.
     pub(super) fn leaves(&self, op: &'static str) -> Result<Leaves> {
-        flatten(op, &self.root, self.written.as_deref())
+        flatten(op, &self.root, self.raw.as_deref())
     }
 
     pub(super) fn with_age(mut self, age: Option<Duration>) -> Self {
@@ -180,8 +180,8 @@ impl Document {
 
     /// The values, and how they were written.
     #[doc(hidden)]
-    pub fn written(&self) -> Arc<WrittenMap> {
-        self.written.clone().unwrap_or_else(|| Arc::new((&self.root).into()))
+    pub fn raw(&self) -> Arc<RawMap> {
+        self.raw.clone().unwrap_or_else(|| Arc::new((&self.root).into()))
     }
 }
 

@@ -189,7 +189,7 @@ pub(super) fn leaf_edits(before: &Map, wanted: &Map) -> Vec<LeafEdit> {
 }
 
 /// All leaves of `whole`, and those that `wanted` lacks, for a program that does not know what is stored.
-pub(super) fn blind_leaf_edits(before: &Map, wanted: &Map, whole: &Map) -> Vec<LeafEdit> {
+pub(super) fn unconditional_leaf_edits(before: &Map, wanted: &Map, whole: &Map) -> Vec<LeafEdit> {
     let removed = leaf_edits(before, wanted).into_iter().filter(|leaf| leaf.change.value.is_none());
     let all = leaf_edits(&Map::new(), whole);
     let existing = |leaf: LeafEdit| {

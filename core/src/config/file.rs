@@ -51,11 +51,11 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// Kubernetes replaces them when a ConfigMap changes. The system sends no notifications for some changes, for example
 /// when another machine writes to a network file system. These are noticed within 10 s.
 #[derive(Clone, Debug)]
-pub struct FileSource(Arc<Place>);
+pub struct FileSource(Arc<FileState>);
 
 /// The file of a source, shared by the source's clones.
 #[derive(Debug)]
-struct Place {
+struct FileState {
     file: PathBuf,
     /// The path as a string, for errors and logs.
     shown: String,
@@ -79,14 +79,14 @@ impl FileSource {
         let shown = file.display().to_string();
         // Otherwise it would be another file after the program has changed its directory.
         let file = std::path::absolute(&file).unwrap_or(file);
-        Ok(Self(Arc::new(Place { file, shown, warnings: Mutex::default() })))
+        Ok(Self(Arc::new(FileState { file, shown, warnings: Mutex::default() })))
     }
 
     /// Runs `work` on a thread that may block on disk I/O.
     async fn blocking<T: Send + 'static>(
         &self,
         op: &'static str,
-        work: impl FnOnce(&Place) -> Result<T> + Send + 'static,
+        work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         self.start(work).await.unwrap_or_else(|error| Err(unfinished(op, error)))
     }
@@ -94,7 +94,7 @@ impl FileSource {
     /// As [`FileSource::blocking`], without waiting for the result.
     fn start<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Place) -> Result<T> + Send + 'static,
+        work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> JoinHandle<Result<T>> {
         let place = Arc::clone(&self.0);
         tokio::task::spawn_blocking(move || work(&place))
@@ -149,7 +149,7 @@ impl Source for FileSource {
     }
 }
 
-impl Place {
+impl FileState {
     fn error(&self, op: &'static str, kind: ErrorKind) -> Error {
         Error::new(kind, op).with_key(&self.shown)
     }

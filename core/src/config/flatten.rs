@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 pub(crate) use self::names::{natural, unflatten};
 use super::letter_case::lower;
+use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use super::written::{Written, WrittenMap};
 use crate::error::{Error, Result};
 
 /// How deep maps and lists may be nested, in a document and in a YAML text.
@@ -22,7 +22,7 @@ pub(crate) type Leaves = BTreeMap<String, Leaf>;
 /// One value of a flattened document.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Leaf {
-    pub(crate) value: Written,
+    pub(crate) value: RawValue,
     /// The keys that lead to the value, if splitting its path would give different keys.
     pub(crate) name: Option<Vec<String>>,
 }
@@ -39,10 +39,10 @@ pub(crate) fn check(op: &'static str, root: &Map) -> Result<()> {
 /// empty path.
 ///
 /// Refuses documents that could not be read back unchanged: with an empty key, with a NUL in a key, with two values that
-/// have the same path, or nested too deeply. `written` is the same document with the text of its scalars.
-pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>) -> Result<Leaves> {
+/// have the same path, or nested too deeply. `raw` is the same document with the text of its scalars.
+pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Result<Leaves> {
     if root.is_empty() {
-        return Ok([(String::new(), Leaf { value: Written::Map(WrittenMap::default()), name: None })].into());
+        return Ok([(String::new(), Leaf { value: RawValue::Map(RawMap::default()), name: None })].into());
     }
     let mut flat: BTreeMap<String, Found<'_>> = BTreeMap::new();
     for leaf in leaves(root) {
@@ -71,7 +71,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, written: Option<&WrittenMap>
     }
     let leaf = |((path, found), is_named): ((String, Found<'_>), bool)| {
         let name = is_named.then(|| found.name());
-        let value = written.and_then(|written| written.at(&found.keys)).cloned();
+        let value = raw.and_then(|raw| raw.at(&found.keys)).cloned();
         (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), name })
     };
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())
@@ -82,7 +82,7 @@ fn restored_default(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root:
     let leaves = flat
         .iter()
         .zip(is_named)
-        .map(|((path, found), is_named)| (path.clone(), is_named.then(|| found.name()), Written::from(found.value)));
+        .map(|((path, found), is_named)| (path.clone(), is_named.then(|| found.name()), RawValue::from(found.value)));
     unflatten(leaves).values() == *root
 }
 

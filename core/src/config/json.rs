@@ -19,7 +19,7 @@ pub(crate) fn write_value(value: &Value) -> String {
 }
 
 /// The float that a word stands for, in a map with the key `$float`.
-fn special(word: &str) -> Option<f64> {
+fn non_finite(word: &str) -> Option<f64> {
     match word {
         "inf" => Some(f64::INFINITY),
         "-inf" => Some(f64::NEG_INFINITY),
@@ -30,16 +30,16 @@ fn special(word: &str) -> Option<f64> {
 
 /// Whether a map looks like the representation of a float, with any number of `$`. If a document contains such a map
 /// itself, its key gets one more `$` when it is written, and loses it when it is read.
-fn is_special(entries: &Map) -> bool {
+fn is_non_finite(entries: &Map) -> bool {
     matches!(entries.first_key_value(), Some((key, Value::Text(word)))
-        if entries.len() == 1 && key.starts_with('$') && key.trim_start_matches('$') == "float" && special(word).is_some())
+        if entries.len() == 1 && key.starts_with('$') && key.trim_start_matches('$') == "float" && non_finite(word).is_some())
 }
 
 fn read(value: Value) -> Value {
     match value {
         Value::List(items) => Value::List(items.into_iter().map(read).collect()),
-        Value::Map(entries) if is_special(&entries) => match entries.get(FLOAT).and_then(Value::as_str) {
-            Some(word) => special(word).map_or(Value::Null, Value::Float),
+        Value::Map(entries) if is_non_finite(&entries) => match entries.get(FLOAT).and_then(Value::as_str) {
+            Some(word) => non_finite(word).map_or(Value::Null, Value::Float),
             None => Value::Map(entries.into_iter().map(|(key, word)| (key[1..].to_owned(), word)).collect()),
         },
         Value::Map(entries) => Value::Map(entries.into_iter().map(|(key, value)| (key, read(value))).collect()),
@@ -67,7 +67,7 @@ fn represented(value: &Value) -> Value {
 }
 
 fn represented_map(entries: &Map) -> Map {
-    let extra = if is_special(entries) { "$" } else { "" };
+    let extra = if is_non_finite(entries) { "$" } else { "" };
     entries.iter().map(|(key, value)| (format!("{extra}{key}"), represented(value))).collect()
 }
 

@@ -5,8 +5,8 @@ use serde::de::DeserializeOwned;
 use super::de::Node;
 use super::document::Document;
 use super::letter_case::fold;
+use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
-use super::written::{Written, WrittenMap};
 use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
@@ -17,7 +17,7 @@ const OP: &str = "config.get";
 /// # Errors
 /// NotFound if there is no such value, or if it is null.
 pub fn value_at(document: &Document, path: &str) -> Result<Value> {
-    written_at(&document.written(), path).map(Written::value)
+    raw_at(&document.raw(), path).map(RawValue::value)
 }
 
 /// The same value, converted by the rules of [`Document::to`].
@@ -25,17 +25,17 @@ pub fn value_at(document: &Document, path: &str) -> Result<Value> {
 /// # Errors
 /// Those of [`value_at`]. Malformed if the value does not fit the type; the error does not contain the value.
 pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<T> {
-    let root = document.written();
+    let root = document.raw();
     let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
-    T::deserialize(Node::from(written_at(&root, path)?)).map_err(|error| malformed(error.to_string()))
+    T::deserialize(Node::from(raw_at(&root, path)?)).map_err(|error| malformed(error.to_string()))
 }
 
-fn written_at<'a>(root: &'a WrittenMap, path: &str) -> Result<&'a Written> {
-    let found = in_map(root, path).filter(|value| !matches!(value, Written::Scalar { value: Value::Null, .. }));
+fn raw_at<'a>(root: &'a RawMap, path: &str) -> Result<&'a RawValue> {
+    let found = in_map(root, path).filter(|value| !matches!(value, RawValue::Scalar { value: Value::Null, .. }));
     found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
 }
 
-fn in_map<'a>(WrittenMap { entries: map, .. }: &'a WrittenMap, path: &str) -> Option<&'a Written> {
+fn in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a RawValue> {
     // Names may contain dots, so the name may end at each of them.
     let splits = path.match_indices('.').map(|(at, _)| (&path[..at], Some(&path[at + 1..])));
     [(path, None)].into_iter().chain(splits).find_map(|(name, rest)| {
@@ -47,12 +47,12 @@ fn in_map<'a>(WrittenMap { entries: map, .. }: &'a WrittenMap, path: &str) -> Op
     })
 }
 
-fn below<'a>(value: &'a Written, path: Option<&str>) -> Option<&'a Written> {
+fn below<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
     match (value, path) {
-        (Written::Map(map), _) if map.is_cleared => None,
+        (RawValue::Map(map), _) if map.is_cleared => None,
         (_, None) => Some(value),
-        (Written::Map(map), Some(path)) => in_map(map, path),
-        (Written::List(items), Some(path)) => {
+        (RawValue::Map(map), Some(path)) => in_map(map, path),
+        (RawValue::List(items), Some(path)) => {
             let (index, rest) = path.split_once('.').map_or((path, None), |(index, rest)| (index, Some(rest)));
             below(items.get(index.parse::<usize>().ok()?)?, rest)
         }

@@ -9,7 +9,7 @@
 //! - `setup`, `shared_state`: the settings, and all that the following files share
 //! - `storage`: loads the sources, and saves; `last_accepted`: what a restarted program has accepted before
 //! - `candidate`: a merged configuration, which the program accepts or refuses
-//! - `changes`, `sources_watch`: changes of the configuration in force, and of the sources
+//! - `changes`, `sources_watch`: changes of the active configuration, and of the sources
 //! - `engine`: the manager for all languages
 //! - `enums`, `typed_value`, `typed_engine` and this file: the manager for Rust programs
 
@@ -51,7 +51,7 @@ use crate::error::{Error, Result};
 
 pub use self::candidate::Candidate;
 pub use self::changes::{Change, Changes};
-pub use self::engine::{Engine, Given};
+pub use self::engine::{Engine, Snapshot};
 pub use self::flags::{Arguments, Flag, FlagOptions};
 pub use self::setup::{SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
@@ -65,7 +65,7 @@ pub use self::sources_watch::Watch;
 ///
 /// Names of fields match without regard to case, `_` and `-`. If nothing is stored yet, [`read`](Self::read) saves the
 /// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the one
-/// in force.
+/// active.
 ///
 /// The methods that take `self` configure the manager before its first use. Nothing is read or sent before
 /// [`read`](Self::read), [`write`](Self::write) or [`start_watch`](Self::start_watch), which need a tokio runtime.
@@ -214,7 +214,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine()?.untyped().parse_args(args, options)
     }
 
-    /// The configuration in force, or the defaults if none was read yet. Never waits.
+    /// The active configuration, or the defaults if none was read yet. Never waits.
     pub fn get(&self) -> Arc<T> {
         match self.engine.get() {
             Some(Ok(engine)) => engine.untyped().get(),
@@ -222,7 +222,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         }
     }
 
-    /// Reads the configuration from all sources and puts it in force. Calls the handlers if it has changed.
+    /// Reads the configuration from all sources and activates it. Calls the handlers if it has changed.
     ///
     /// If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
     /// defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
@@ -230,7 +230,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// an overlay as long as its own timeout allows ([`EtcdSource::with_timeout`](super::EtcdSource::with_timeout)).
     ///
     /// # Errors
-    /// After an error, the configuration in force stays.
+    /// After an error, the active configuration stays.
     /// - Malformed: a source cannot be read (the error names the place), or the configuration was refused.
     /// - InvalidArgument: this manager's name, its defaults or an environment variable is invalid.
     /// - The errors of the sources.
@@ -241,9 +241,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine()?.read().await
     }
 
-    /// Validates a configuration, stores it in the base and puts it in force. Calls the handlers if it has changed.
+    /// Validates a configuration, stores it in the base and activates it. Calls the handlers if it has changed.
     ///
-    /// Stores only the values that differ from the configuration in force, in the newest document of the base. So what
+    /// Stores only the values that differ from the active configuration, in the newest document of the base. So what
     /// others have changed since stays. If this manager has read nothing yet, all values are stored.
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has no
@@ -257,7 +257,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///   store values of another layer, or lose stored items or fields that `T` has not read.
     /// - The errors of the base.
     ///
-    /// The configuration in force stays; [`Error::maybe_applied`] says whether the new one may be stored.
+    /// The active configuration stays; [`Error::maybe_applied`] says whether the new one may be stored.
     ///
     /// # Cancel safety
     /// When the future is dropped, the configuration may or may not be stored.
@@ -266,7 +266,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     }
 
     /// Changes the newest configuration: reads it, calls `change` with it, and [writes](Self::write) the result. Repeats
-    /// that if somebody else has changed one of the same values meanwhile. Returns the configuration in force.
+    /// that if somebody else has changed one of the same values meanwhile. Returns the active configuration.
     ///
     /// # Errors
     /// Those of [`read`](Self::read) and [`write`](Self::write), but never Conflict.
@@ -277,10 +277,10 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine()?.update(change).await
     }
 
-    /// Calls `handler` with the old and the new configuration whenever the configuration in force changes. Handlers are
+    /// Calls `handler` with the old and the new configuration whenever the active configuration changes. Handlers are
     /// called one at a time, on the task that has read or written the configuration, or on one that is already calling
     /// handlers. They must return quickly. After a panic in a handler, the other handlers are still called, and the
-    /// configuration stays in force. [`on_error`](Self::on_error) and [`last_error`](Self::last_error) report the panic.
+    /// configuration stays active. [`on_error`](Self::on_error) and [`last_error`](Self::last_error) report the panic.
     pub fn on_change(&self, handler: impl Fn(&T, &T) + Send + Sync + 'static) {
         if let Ok(engine) = self.engine() {
             engine.on_change(Arc::new(handler));
@@ -299,7 +299,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// [Reads](Self::read) the configuration and then watches all its sources, until [`stop_watch`](Self::stop_watch)
     /// is called or this manager is dropped. No change between the two is missed. A second call starts the watch again.
     ///
-    /// When the base is deleted, its last values stay in force. When an overlay is deleted, its values no longer apply.
+    /// When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
     ///
     /// # Errors
     /// Those of [`read`](Self::read); Unsupported when no source can be watched. If the base cannot be reached, which is a
@@ -338,14 +338,14 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         }
     }
 
-    /// Why the configuration in force may not be the newest: the newest was refused, a source cannot be read, or a watched
+    /// Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a watched
     /// source has had no connection for some seconds. Also the panic of a change handler, until another configuration
-    /// is in force. None otherwise.
+    /// is active. None otherwise.
     pub fn last_error(&self) -> Option<Error> {
         self.engine().map_or_else(Some, |engine| engine.untyped().last_error())
     }
 
-    /// How long the configuration in force may have been out of date. Zero while all sources are watched and can be
+    /// How long the active configuration may have been out of date. Zero while all sources are watched and can be
     /// read; None before the base was read.
     pub fn age(&self) -> Option<Duration> {
         self.engine().ok()?.untyped().age()
@@ -354,7 +354,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     fn engine(&self) -> Result<&Arc<TypedEngine<T>>> {
         let begin = || {
             let defaults = Document::from_serialize(&*self.defaults)?;
-            let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.written()).clone());
+            let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
             let is_typed = !typed_value::is_generic_map::<T>();
             let setup = Setup { defaults, is_typed, variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;

@@ -43,10 +43,10 @@ mod letter_case;
 mod lookup;
 mod manager;
 mod path;
+mod raw_value;
 mod ser;
 mod source;
 mod value;
-mod written;
 mod yaml;
 
 pub use document::Document;
@@ -64,8 +64,8 @@ pub mod engine {
     pub use super::edit::Edit;
     pub use super::etcd::{Editor, Nested, NestedKeys, Recorded, Replaced};
     pub use super::lookup::{typed_at, value_at};
-    pub use super::manager::{Candidate, Change, Changes, Engine, Flag, Given, SavedDefaults, Setup, Watch};
+    pub use super::manager::{Candidate, Change, Changes, Engine, Flag, SavedDefaults, Setup, Snapshot, Watch};
+    pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::source::PendingLoad;
-    pub use super::written::{Variant, Written, WrittenMap};
     pub use crate::watch::Staleness;
 }

@@ -4,8 +4,8 @@
 
 use super::flatten::flat;
 use super::letter_case::{fold, lower};
+use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
-use super::written::{Written, WrittenMap};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -15,28 +15,28 @@ enum Step {
 
 /// The steps to the deepest value on a path that exists, and the rest of the path. The rest is empty or starts with `.`
 /// or `[`.
-fn follow<'a>(value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
+fn follow<'a>(value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
-        Written::Map(map) => follow_map(map, path),
-        Written::List(items) => index(path).and_then(|(at, rest)| Some(after(Step::Item(at), items.get(at)?, rest))),
+        RawValue::Map(map) => follow_map(map, path),
+        RawValue::List(items) => index(path).and_then(|(at, rest)| Some(after(Step::Item(at), items.get(at)?, rest))),
         _ => None,
     };
     found.unwrap_or((Vec::new(), path))
 }
 
-fn follow_map<'a>(map: &WrittenMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
+fn follow_map<'a>(map: &RawMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
     let entries = map.entries.iter().filter_map(|(key, value)| {
         let rest = after_key(path.strip_prefix('.')?, key)?;
         // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
         let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
-        let is_sibling = rest.starts_with('.') && matches!(value, Written::Scalar { .. }) && has_siblings();
+        let is_sibling = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_siblings();
         (!is_sibling).then(|| after(Step::Key(key.clone()), value, rest))
     });
     entries.min_by_key(|(_, rest)| rest.len())
 }
 
 /// As [`follow`], after a first step to `value`.
-fn after<'a>(step: Step, value: &Written, path: &'a str) -> (Vec<Step>, &'a str) {
+fn after<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let (steps, rest) = follow(value, path);
     ([vec![step], steps].concat(), rest)
 }
@@ -60,34 +60,34 @@ fn index(path: &str) -> Option<(usize, &str)> {
     Some((digits.parse().ok().filter(|_| is_index)?, rest))
 }
 
-fn walk<'a>(value: &'a mut Written, steps: &[Step]) -> Option<&'a mut Written> {
+fn walk<'a>(value: &'a mut RawValue, steps: &[Step]) -> Option<&'a mut RawValue> {
     steps.iter().try_fold(value, |value, step| match (value, step) {
-        (Written::Map(map), Step::Key(key)) => map.entries.get_mut(key),
-        (Written::List(items), Step::Item(at)) => items.get_mut(*at),
+        (RawValue::Map(map), Step::Key(key)) => map.entries.get_mut(key),
+        (RawValue::List(items), Step::Item(at)) => items.get_mut(*at),
         _ => None,
     })
 }
 
 /// `value` inside the maps that the rest of a path names.
-fn wrapped(rest: &str, value: Written) -> Written {
+fn wrapped(rest: &str, value: RawValue) -> RawValue {
     let keys = rest.strip_prefix('.').into_iter().flat_map(|rest| rest.rsplit('.'));
-    keys.fold(value, |value, key| Written::map([(key.to_owned(), value)].into()))
+    keys.fold(value, |value, key| RawValue::map([(key.to_owned(), value)].into()))
 }
 
 /// The path of a value that `old` has and `new` lacks.
-fn lost_value(old: &WrittenMap, new: &WrittenMap) -> Option<String> {
+fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
     flat(&old.values()).into_keys().find(|path| new.find(path).is_none())
 }
 
-impl WrittenMap {
+impl RawMap {
     /// The value at a path.
-    pub fn find(&self, path: &str) -> Option<Written> {
+    pub fn find(&self, path: &str) -> Option<RawValue> {
         let path = format!(".{path}");
         let (steps, rest) = follow_map(self, &path)?;
         let (Step::Key(key), steps) = steps.split_first().filter(|_| rest.is_empty())? else { return None };
         let found = steps.iter().try_fold(self.entries.get(key)?, |value, step| match (value, step) {
-            (Written::Map(map), Step::Key(key)) => map.entries.get(key),
-            (Written::List(items), Step::Item(at)) => items.get(*at),
+            (RawValue::Map(map), Step::Key(key)) => map.entries.get(key),
+            (RawValue::List(items), Step::Item(at)) => items.get(*at),
             _ => None,
         });
         found.cloned()
@@ -98,30 +98,32 @@ impl WrittenMap {
     ///
     /// # Errors
     /// Why it is refused: other values would be lost.
-    pub(super) fn insert(&mut self, path: &str, value: Written) -> Result<Option<Written>, String> {
+    pub(super) fn insert(&mut self, path: &str, value: RawValue) -> Result<Option<RawValue>, String> {
         self.as_value(|root| {
             let whole = format!(".{path}");
             let (steps, rest) = follow(root, &whole);
             let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
             let Some(place) = walk(root, &steps) else { return Ok(None) };
-            if let (Written::Map(old), Written::Map(new), "") = (&*place, &value, rest)
+            if let (RawValue::Map(old), RawValue::Map(new), "") = (&*place, &value, rest)
                 && let Some(lost) = lost_value(old, new)
             {
                 return Err(format!("{existing}.{lost} would be lost: unset it first, or set single values"));
             }
             match place {
-                Written::Map(map)
-                    if rest.is_empty() && !map.entries.is_empty() && !matches!(value, Written::Map(_)) =>
+                RawValue::Map(map)
+                    if rest.is_empty() && !map.entries.is_empty() && !matches!(value, RawValue::Map(_)) =>
                 {
                     return Err(format!("{existing} is a map, whose values would be lost: unset it first"));
                 }
-                Written::List(items) if rest.is_empty() && !items.is_empty() && !matches!(value, Written::List(_)) => {
+                RawValue::List(items)
+                    if rest.is_empty() && !items.is_empty() && !matches!(value, RawValue::List(_)) =>
+                {
                     return Err(format!(
                         "{existing} is a list, whose items would be lost: give a list, or unset it first"
                     ));
                 }
                 _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
-                Written::Map(map) if rest.starts_with('.') => {
+                RawValue::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();
                     if let Some(key) =
                         map.entries.keys().find(|key| fold(key) == fold(first) && lower(key) != lower(first))
@@ -133,7 +135,7 @@ impl WrittenMap {
                         false => drop(map.entries.insert(first.to_owned(), wrapped(&rest[1 + first.len()..], value))),
                     }
                 }
-                Written::List(items) => match index(rest) {
+                RawValue::List(items) => match index(rest) {
                     Some((at, rest)) if at == items.len() && !rest.starts_with('[') => items.push(wrapped(rest, value)),
                     _ => {
                         let len = items.len();
@@ -142,7 +144,7 @@ impl WrittenMap {
                         ));
                     }
                 },
-                Written::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrapped(rest, value),
+                RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrapped(rest, value),
                 other => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
             }
             Ok(None)
@@ -150,24 +152,24 @@ impl WrittenMap {
     }
 
     /// Removes the value at a path, and returns it. The items after an item move up. A map stays if it becomes empty.
-    pub(super) fn remove(&mut self, path: &str) -> Option<Written> {
+    pub(super) fn remove(&mut self, path: &str) -> Option<RawValue> {
         self.as_value(|root| {
             let path = format!(".{path}");
             let (steps, rest) = follow(root, &path);
             let (last, above) = steps.split_last().filter(|_| rest.is_empty())?;
             match (walk(root, above)?, last) {
-                (Written::Map(map), Step::Key(key)) => map.entries.remove(key),
-                (Written::List(items), Step::Item(at)) => Some(items.remove(*at)),
+                (RawValue::Map(map), Step::Key(key)) => map.entries.remove(key),
+                (RawValue::List(items), Step::Item(at)) => Some(items.remove(*at)),
                 _ => None,
             }
         })
     }
 
-    /// Calls `change` with this map wrapped in a `Written`.
-    fn as_value<T>(&mut self, change: impl FnOnce(&mut Written) -> T) -> T {
-        let mut root = Written::Map(std::mem::take(self));
+    /// Calls `change` with this map wrapped in a `RawValue`.
+    fn as_value<T>(&mut self, change: impl FnOnce(&mut RawValue) -> T) -> T {
+        let mut root = RawValue::Map(std::mem::take(self));
         let result = change(&mut root);
-        if let Written::Map(root) = root {
+        if let RawValue::Map(root) = root {
             *self = root;
         }
         result

@@ -9,17 +9,17 @@ use super::value::{Map, Value};
 
 /// Why a type cannot be converted to a document.
 #[derive(Debug)]
-pub(crate) struct Unfit(String);
+pub(crate) struct ConversionError(String);
 
-impl fmt::Display for Unfit {
+impl fmt::Display for ConversionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Unfit {}
+impl std::error::Error for ConversionError {}
 
-impl ser::Error for Unfit {
+impl ser::Error for ConversionError {
     fn custom<T: fmt::Display>(why: T) -> Self {
         Self(why.to_string())
     }
@@ -30,7 +30,7 @@ pub(crate) struct ToValue;
 
 impl Serializer for ToValue {
     type Ok = Value;
-    type Error = Unfit;
+    type Error = ConversionError;
     type SerializeSeq = List;
     type SerializeTuple = List;
     type SerializeTupleStruct = List;
@@ -39,96 +39,100 @@ impl Serializer for ToValue {
     type SerializeStruct = Entries;
     type SerializeStructVariant = Entries;
 
-    fn serialize_bool(self, value: bool) -> Result<Value, Unfit> {
+    fn serialize_bool(self, value: bool) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_i8(self, value: i8) -> Result<Value, Unfit> {
+    fn serialize_i8(self, value: i8) -> Result<Value, ConversionError> {
         Ok(i64::from(value).into())
     }
 
-    fn serialize_i16(self, value: i16) -> Result<Value, Unfit> {
+    fn serialize_i16(self, value: i16) -> Result<Value, ConversionError> {
         Ok(i64::from(value).into())
     }
 
-    fn serialize_i32(self, value: i32) -> Result<Value, Unfit> {
+    fn serialize_i32(self, value: i32) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_i64(self, value: i64) -> Result<Value, Unfit> {
+    fn serialize_i64(self, value: i64) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_i128(self, value: i128) -> Result<Value, Unfit> {
+    fn serialize_i128(self, value: i128) -> Result<Value, ConversionError> {
         let small = i64::try_from(value).map(Value::from);
         small
             .or_else(|_| u64::try_from(value).map(Value::from))
-            .map_err(|_| Unfit::custom("a number has more than 64 bits"))
+            .map_err(|_| ConversionError::custom("a number has more than 64 bits"))
     }
 
-    fn serialize_u8(self, value: u8) -> Result<Value, Unfit> {
+    fn serialize_u8(self, value: u8) -> Result<Value, ConversionError> {
         Ok(i64::from(value).into())
     }
 
-    fn serialize_u16(self, value: u16) -> Result<Value, Unfit> {
+    fn serialize_u16(self, value: u16) -> Result<Value, ConversionError> {
         Ok(i64::from(value).into())
     }
 
-    fn serialize_u32(self, value: u32) -> Result<Value, Unfit> {
+    fn serialize_u32(self, value: u32) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_u64(self, value: u64) -> Result<Value, Unfit> {
+    fn serialize_u64(self, value: u64) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_u128(self, value: u128) -> Result<Value, Unfit> {
-        u64::try_from(value).map(Value::from).map_err(|_| Unfit::custom("a number has more than 64 bits"))
+    fn serialize_u128(self, value: u128) -> Result<Value, ConversionError> {
+        u64::try_from(value).map(Value::from).map_err(|_| ConversionError::custom("a number has more than 64 bits"))
     }
 
-    fn serialize_f32(self, value: f32) -> Result<Value, Unfit> {
+    fn serialize_f32(self, value: f32) -> Result<Value, ConversionError> {
         // 1.1f32 is stored as 1.1, not as 1.100000023841858.
         let short = value.to_string().parse::<f64>().unwrap_or_default();
         Ok(if short as f32 == value { short } else { value.into() }.into())
     }
 
-    fn serialize_f64(self, value: f64) -> Result<Value, Unfit> {
+    fn serialize_f64(self, value: f64) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_char(self, value: char) -> Result<Value, Unfit> {
+    fn serialize_char(self, value: char) -> Result<Value, ConversionError> {
         Ok(value.to_string().into())
     }
 
-    fn serialize_str(self, value: &str) -> Result<Value, Unfit> {
+    fn serialize_str(self, value: &str) -> Result<Value, ConversionError> {
         Ok(value.into())
     }
 
-    fn serialize_bytes(self, value: &[u8]) -> Result<Value, Unfit> {
+    fn serialize_bytes(self, value: &[u8]) -> Result<Value, ConversionError> {
         Ok(Value::List(value.iter().map(|byte| i64::from(*byte).into()).collect()))
     }
 
-    fn serialize_none(self) -> Result<Value, Unfit> {
+    fn serialize_none(self) -> Result<Value, ConversionError> {
         Ok(Value::Null)
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Value, Unfit> {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Value, ConversionError> {
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Result<Value, Unfit> {
+    fn serialize_unit(self) -> Result<Value, ConversionError> {
         Ok(Value::Null)
     }
 
-    fn serialize_unit_struct(self, _: &'static str) -> Result<Value, Unfit> {
+    fn serialize_unit_struct(self, _: &'static str) -> Result<Value, ConversionError> {
         Ok(Value::Null)
     }
 
-    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<Value, Unfit> {
+    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<Value, ConversionError> {
         Ok(variant.into())
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<Value, Unfit> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        value: &T,
+    ) -> Result<Value, ConversionError> {
         value.serialize(self)
     }
 
@@ -138,31 +142,37 @@ impl Serializer for ToValue {
         _: u32,
         variant: &'static str,
         value: &T,
-    ) -> Result<Value, Unfit> {
+    ) -> Result<Value, ConversionError> {
         Ok(wrap(Some(variant), value.serialize(self)?))
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<List, Unfit> {
+    fn serialize_seq(self, _: Option<usize>) -> Result<List, ConversionError> {
         Ok(List { variant: None, items: Vec::new() })
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<List, Unfit> {
+    fn serialize_tuple(self, _: usize) -> Result<List, ConversionError> {
         self.serialize_seq(None)
     }
 
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<List, Unfit> {
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<List, ConversionError> {
         self.serialize_seq(None)
     }
 
-    fn serialize_tuple_variant(self, _: &'static str, _: u32, variant: &'static str, _: usize) -> Result<List, Unfit> {
+    fn serialize_tuple_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<List, ConversionError> {
         Ok(List { variant: Some(variant), items: Vec::new() })
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Entries, Unfit> {
+    fn serialize_map(self, _: Option<usize>) -> Result<Entries, ConversionError> {
         Ok(Entries::default())
     }
 
-    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Entries, Unfit> {
+    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Entries, ConversionError> {
         Ok(Entries::default())
     }
 
@@ -172,7 +182,7 @@ impl Serializer for ToValue {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Entries, Unfit> {
+    ) -> Result<Entries, ConversionError> {
         Ok(Entries { variant: Some(variant), ..Entries::default() })
     }
 }
@@ -192,14 +202,14 @@ pub(crate) struct List {
 
 impl SerializeSeq for List {
     type Ok = Value;
-    type Error = Unfit;
+    type Error = ConversionError;
 
-    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Unfit> {
+    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), ConversionError> {
         self.items.push(value.serialize(ToValue)?);
         Ok(())
     }
 
-    fn end(self) -> Result<Value, Unfit> {
+    fn end(self) -> Result<Value, ConversionError> {
         Ok(wrap(self.variant, Value::List(self.items)))
     }
 }
@@ -213,25 +223,25 @@ pub(crate) struct Entries {
 
 impl SerializeMap for Entries {
     type Ok = Value;
-    type Error = Unfit;
+    type Error = ConversionError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Unfit> {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), ConversionError> {
         self.key = match key.serialize(ToValue)? {
             Value::Text(key) => key,
             Value::Bool(key) => key.to_string(),
             Value::Int(key) => key.to_string(),
             Value::Uint(key) => key.to_string(),
-            _ => return Err(Unfit::custom("the key of a map must be a string, an integer or a boolean")),
+            _ => return Err(ConversionError::custom("the key of a map must be a string, an integer or a boolean")),
         };
         Ok(())
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Unfit> {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), ConversionError> {
         self.entries.insert(std::mem::take(&mut self.key), value.serialize(ToValue)?);
         Ok(())
     }
 
-    fn end(self) -> Result<Value, Unfit> {
+    fn end(self) -> Result<Value, ConversionError> {
         Ok(wrap(self.variant, Value::Map(self.entries)))
     }
 }
@@ -240,13 +250,13 @@ macro_rules! as_list {
     ($($kind:ident $method:ident)*) => {
         $(impl ser::$kind for List {
             type Ok = Value;
-            type Error = Unfit;
+            type Error = ConversionError;
 
-            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Unfit> {
+            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), ConversionError> {
                 SerializeSeq::serialize_element(self, value)
             }
 
-            fn end(self) -> Result<Value, Unfit> {
+            fn end(self) -> Result<Value, ConversionError> {
                 SerializeSeq::end(self)
             }
         })*
@@ -259,13 +269,13 @@ macro_rules! as_map {
     ($($kind:ident)*) => {
         $(impl ser::$kind for Entries {
             type Ok = Value;
-            type Error = Unfit;
+            type Error = ConversionError;
 
-            fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), Unfit> {
+            fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), ConversionError> {
                 self.serialize_entry(name, value)
             }
 
-            fn end(self) -> Result<Value, Unfit> {
+            fn end(self) -> Result<Value, ConversionError> {
                 SerializeMap::end(self)
             }
         })*

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use siphasher::sip::SipHasher13;
 
 use super::listed_instance::ListedInstance;
-use super::turns::{self, GOLDEN_RATIO, Turns};
+use super::round_robin::{self, GOLDEN_RATIO, RoundRobin};
 use crate::descriptor::Descriptor;
 use crate::time::BootTime;
 
@@ -61,9 +61,9 @@ impl Candidates {
 
     /// The next instance that is not avoided. If all are, they get equal shares: a dead instance with a large weight
     /// would keep calls from reaching a healthy one.
-    pub(super) fn in_turn<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
-        let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, turns));
-        usable.or_else(|| self.all.next(instances, turns))
+    pub(super) fn in_turn<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
+        let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, round_robin));
+        usable.or_else(|| self.all.next(instances, round_robin))
     }
 
     /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
@@ -83,7 +83,7 @@ impl Group {
             sum
         };
         let sums = if weighted { members().map(add).collect() } else { Vec::new() };
-        Self { number: turns::number_of(members()), positions, sums }
+        Self { number: round_robin::number_of(members()), positions, sums }
     }
 
     fn is_weighted(&self) -> bool {
@@ -95,9 +95,9 @@ impl Group {
     }
 
     /// The next instance in round-robin order, avoided or not.
-    fn next<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
+    fn next<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
         let last = self.positions.len().checked_sub(1)?;
-        let turn = turns.next_in(self.number);
+        let turn = round_robin.next_in(self.number);
         let chosen = self.sums.last().map_or(turn % self.positions.len(), |total| {
             // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
             let point = unit((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
@@ -106,18 +106,18 @@ impl Group {
         Some(&instances[self.positions[chosen]])
     }
 
-    fn next_usable<'a>(&self, instances: &'a Instances, turns: &Turns) -> Option<&'a ListedInstance> {
+    fn next_usable<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(BootTime::now);
         let is_usable = |instance: &ListedInstance| instance.health().is_usable(|| *now);
         // This is quick, unless nearly all are avoided.
         self.members(instances).find(|instance| is_usable(instance))?;
         let draws = if self.is_weighted() { MAX_DRAWS } else { self.positions.len() };
-        let mut drawn = std::iter::from_fn(|| self.next(instances, turns)).take(draws);
+        let mut drawn = std::iter::from_fn(|| self.next(instances, round_robin)).take(draws);
         drawn.find(|instance| instance.health().take(|| *now)).or_else(|| {
             // The avoided instances have nearly all the weight.
             let usable = self.positions.iter().copied().filter(|at| is_usable(&instances[*at])).collect();
             let rest = Self::new(instances, usable, self.is_weighted());
-            let mut tried = rest.next(instances, turns).into_iter().chain(rest.members(instances));
+            let mut tried = rest.next(instances, round_robin).into_iter().chain(rest.members(instances));
             tried.find(|instance| instance.health().take(|| *now))
         })
     }

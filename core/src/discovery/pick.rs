@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use super::candidates::Candidates;
 use super::listed_instance::ListedInstance;
-use super::turns::Turns;
+use super::round_robin::RoundRobin;
 use crate::descriptor::Descriptor;
 use crate::time::BootTime;
 
@@ -118,7 +118,7 @@ const MAX_CACHE_SIZE: usize = 4 << 20;
 /// The state that the picks of one view share.
 #[derive(Debug)]
 pub(super) struct Picker {
-    turns: Turns,
+    round_robin: RoundRobin,
     cache: RwLock<Cache>,
 }
 
@@ -133,14 +133,14 @@ struct Cache {
 
 impl Picker {
     pub(super) fn new() -> Self {
-        Self { turns: Turns::new(), cache: RwLock::default() }
+        Self { round_robin: RoundRobin::new(), cache: RwLock::default() }
     }
 
     /// Returns the instances in round-robin order, without those that are avoided. If all are avoided, all are
     /// returned.
     pub(super) fn in_turn<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(BootTime::now);
-        let next = || instances.get(self.turns.next_in(0).checked_rem(instances.len())?);
+        let next = || instances.get(self.round_robin.next_in(0).checked_rem(instances.len())?);
         for _ in instances {
             if let Some(instance) = next().filter(|instance| instance.health().take(|| *now)) {
                 return Some(instance);
@@ -158,7 +158,7 @@ impl Picker {
         let candidates = self.candidates(instances, options);
         match options.key {
             Some(key) => candidates.by_key(instances, key),
-            None => candidates.in_turn(instances, &self.turns),
+            None => candidates.in_turn(instances, &self.round_robin),
         }
     }
 

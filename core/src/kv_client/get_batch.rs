@@ -61,14 +61,14 @@ struct Get {
     number: u64,
     key: Vec<u8>,
     deadline: Deadline,
-    response: oneshot::Sender<Answer>,
+    response: oneshot::Sender<GetOutcome>,
 }
 
 #[derive(Debug)]
-enum Answer {
+enum GetOutcome {
     Result(Result<Option<KeyValue>>),
     /// This key must be read with a request of its own.
-    Alone(Vec<u8>),
+    SendSeparately(Vec<u8>),
 }
 
 impl GetBatcher {
@@ -80,16 +80,16 @@ impl GetBatcher {
         let deadline = kv_client.deadline();
         let kv_client = kv_client.until(deadline);
         let response = match in_flight.is_alone {
-            true => Answer::Alone(key),
+            true => GetOutcome::SendSeparately(key),
             false => self.get_with_others(&kv_client, tasks, key).await,
         };
         match response {
-            Answer::Result(result) => result,
-            Answer::Alone(key) => kv_client.get(key).await,
+            GetOutcome::Result(result) => result,
+            GetOutcome::SendSeparately(key) => kv_client.get(key).await,
         }
     }
 
-    async fn get_with_others(&self, kv_client: &KvClient, tasks: &Tasks, key: Vec<u8>) -> Answer {
+    async fn get_with_others(&self, kv_client: &KvClient, tasks: &Tasks, key: Vec<u8>) -> GetOutcome {
         let (waiting_get, response) = self.enqueue(key, kv_client.deadline());
         yield_once().await;
         // The first get that continues takes all waiting gets.
@@ -97,16 +97,16 @@ impl GetBatcher {
         if batch.len() == 1
             && let Some(get) = batch.pop()
         {
-            return Answer::Alone(get.key);
+            return GetOutcome::SendSeparately(get.key);
         }
         if !batch.is_empty() {
             tasks.spawn(self.clone().send_batch(kv_client.clone(), batch));
         }
         // The task that sent the request was stopped because the client closed.
-        response.await.unwrap_or_else(|_| Answer::Result(Err(Error::closed(kv_client.op()))))
+        response.await.unwrap_or_else(|_| GetOutcome::Result(Err(Error::closed(kv_client.op()))))
     }
 
-    fn enqueue(&self, key: Vec<u8>, deadline: Deadline) -> (WaitingGet<'_>, oneshot::Receiver<Answer>) {
+    fn enqueue(&self, key: Vec<u8>, deadline: Deadline) -> (WaitingGet<'_>, oneshot::Receiver<GetOutcome>) {
         let (response, receiver) = oneshot::channel();
         let mut state = self.state();
         state.last_number += 1;
@@ -170,9 +170,9 @@ impl GetBatcher {
 impl Get {
     fn complete(self, result: OpResult) {
         let response = match result {
-            OpResult::Get(mut kvs) => Answer::Result(Ok(kvs.pop())),
+            OpResult::Get(mut kvs) => GetOutcome::Result(Ok(kvs.pop())),
             // The server returned the result of a different operation.
-            _ => Answer::Alone(self.key),
+            _ => GetOutcome::SendSeparately(self.key),
         };
         // The caller may have dropped its future.
         drop(self.response.send(response));
@@ -182,8 +182,8 @@ impl Get {
         let has_time = self.deadline.remaining().is_none_or(|left| left > MIN_RETRY_TIME);
         let is_over = error.kind() == ErrorKind::DeadlineExceeded;
         let response = match concerns_all_gets(error) && !(is_over && has_time) {
-            true => Answer::Result(Err(error.clone().with_key(&self.key))),
-            false => Answer::Alone(self.key),
+            true => GetOutcome::Result(Err(error.clone().with_key(&self.key))),
+            false => GetOutcome::SendSeparately(self.key),
         };
         drop(self.response.send(response));
     }

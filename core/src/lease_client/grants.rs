@@ -135,7 +135,7 @@ impl LeaseClient {
     }
 
     /// Opens a stream for this lease alone, because its renewal has made a shared stream fail twice.
-    fn keep_alone(&self, lease: Lease, purpose: Purpose) {
+    fn keep_on_own_stream(&self, lease: Lease, purpose: Purpose) {
         let stream = self.open(purpose, true);
         stream.keep(lease);
         locked(&self.0.streams).push(stream);
@@ -146,7 +146,7 @@ impl LeaseClient {
         let load = Arc::new(AtomicUsize::new(0));
         let transport = self.0.kv_client.transport().clone();
         let leases = self.clone();
-        let renew_alone = Box::new(move |lease| leases.keep_alone(lease, purpose));
+        let renew_alone = Box::new(move |lease| leases.keep_on_own_stream(lease, purpose));
         let task = Task::new(transport, received, load.clone(), self.0.tasks.clone(), alone, renew_alone);
         self.0.tasks.spawn(task.run());
         Stream { purpose, alone, load, commands }

@@ -40,14 +40,14 @@ enum Renewal {
 
 /// What a response meant.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum RenewalOutcome {
     Renewed,
     /// The lease existed, but its TTL has passed since. It is renewed again.
     Late,
     /// The lease is lost and was removed.
     Gone,
     /// The lease is not on this stream, or no renewal was in flight.
-    Stray,
+    Unexpected,
 }
 
 /// The leases of one stream.
@@ -165,23 +165,23 @@ impl Renewals {
     }
 
     /// Records a response: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
-    pub(super) fn answered(&mut self, id: i64, ttl: i64, now: BootTime) -> Answer {
+    pub(super) fn answered(&mut self, id: i64, ttl: i64, now: BootTime) -> RenewalOutcome {
         self.last_response = Some(now);
         self.unanswered_streams = 0;
-        let Some(entry) = self.entries.get_mut(&id) else { return Answer::Stray };
-        let Renewal::InFlight(sent) = entry.renewal else { return Answer::Stray };
+        let Some(entry) = self.entries.get_mut(&id) else { return RenewalOutcome::Unexpected };
+        let Renewal::InFlight(sent) = entry.renewal else { return RenewalOutcome::Unexpected };
         let is_confirmed = ttl > 0 && entry.lease.confirm(Ttl::granted(ttl), sent, now);
         let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.why_lost().is_none();
         if !is_confirmed && !may_exist {
             entry.lease.lose(if ttl <= 0 { UNKNOWN } else { "its TTL had passed" });
             self.remove(id);
-            return Answer::Gone;
+            return RenewalOutcome::Gone;
         }
         self.in_flight.retain(|other| *other != id);
         if !is_confirmed {
             // The response took longer than the TTL, so the lease may have ended since. Another renewal shows it.
             self.make_due(id);
-            return Answer::Late;
+            return RenewalOutcome::Late;
         }
         self.deadlines.remove(&(entry.deadline, id));
         entry.stream_failures = 0;
@@ -191,7 +191,7 @@ impl Renewals {
         let due = due_after(sent, entry.lease.ttl());
         entry.renewal = Renewal::DueAt(due);
         self.later.insert((due, id));
-        Answer::Renewed
+        RenewalOutcome::Renewed
     }
 
     fn make_due(&mut self, id: i64) {

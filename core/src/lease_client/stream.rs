@@ -122,13 +122,13 @@ impl Task {
             let token = self.transport.token_version();
             let transport = self.transport.clone();
             let opening = async move { transport.keep_alive(Deadline::after(OPEN_TIMEOUT)).await };
-            let ended = match self.meanwhile(opening).await {
+            let ended = match self.while_serving(opening).await {
                 Ok(mut stream) => {
                     let ended = self.serve(&mut stream).await;
                     let is_proxy = stream.grpc_proxy().is_cancelled();
                     drop(stream);
                     if is_proxy {
-                        self.meanwhile(tokio::time::sleep(PROXY_PAUSE)).await;
+                        self.while_serving(tokio::time::sleep(PROXY_PAUSE)).await;
                     }
                     ended
                 }
@@ -217,20 +217,20 @@ impl Task {
             // A stream keeps the token it was opened with. The token is renewed once for the whole client.
             let transport = self.transport.clone();
             let refresh = async move { transport.refresh_token(token, Deadline::after(OPEN_TIMEOUT)).await };
-            if let Err(error) = self.meanwhile(refresh).await {
+            if let Err(error) = self.while_serving(refresh).await {
                 tracing::debug!(target: LOG, %error, "token refresh for keep-alives failed");
                 self.last_failure = Some(error);
             }
         }
         if self.failures > 0 {
             let pause = Duration::from_millis(20) * 2u32.pow(self.failures.min(5));
-            self.meanwhile(tokio::time::sleep(jittered(pause))).await;
+            self.while_serving(tokio::time::sleep(jittered(pause))).await;
         }
         self.failures = self.failures.saturating_add(1);
     }
 
     /// Runs `work`. Meanwhile, leases expire on time and commands are handled.
-    async fn meanwhile<F: Future>(&mut self, work: F) -> F::Output {
+    async fn while_serving<F: Future>(&mut self, work: F) -> F::Output {
         tokio::pin!(work);
         loop {
             self.expire(BootTime::now());

@@ -35,13 +35,13 @@ pub(crate) struct Owner {
 }
 
 /// The entry of an owner in the client's status.
-struct Holding {
+struct StatusEntry {
     key: String,
     state: Arc<OwnershipState>,
     lease: Lease,
 }
 
-impl Describe for Holding {
+impl Describe for StatusEntry {
     fn key(&self) -> String {
         self.key.clone()
     }
@@ -128,7 +128,7 @@ impl Owner {
         let contender = entry.key.clone();
         let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;
         let monitor = kv_client.transport().monitor().clone();
-        let holding = Holding { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
+        let holding = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
         let _listed = monitor.list(kind, Arc::new(holding));
         let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
         let (ending, losing) = (state.clone(), lease.clone());
@@ -235,7 +235,7 @@ impl Owner {
     pub(crate) async fn release(&self, op: &'static str) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().named(op);
         let deadline = kv_client.deadline();
-        let Ok(mut release) = deadline.limit(self.release.lock()).await else { return Err(self.not_yet(op)) };
+        let Ok(mut release) = deadline.limit(self.release.lock()).await else { return Err(self.release_timed_out(op)) };
         if let Some(result) = &release.result {
             return result.clone().map_err(|error| error.with_op(op));
         }
@@ -290,12 +290,12 @@ impl Owner {
             biased;
             () = self.withdrawn.cancelled() => Ok(()),
             () = self.contenders.tasks.closing() => Err(Error::closed(op).with_key(&self.key)),
-            () = deadline.passed() => Err(self.not_yet(op)),
+            () = deadline.passed() => Err(self.release_timed_out(op)),
         }
     }
 
     /// The error for a release that has not finished by the deadline.
-    fn not_yet(&self, op: &'static str) -> Error {
+    fn release_timed_out(&self, op: &'static str) -> Error {
         let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.key).with_maybe_applied(true);
         error.with_detail("it is still being released")
     }

@@ -13,8 +13,8 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::holdings::Kind;
 use super::status::{ClientStatus, HoldingStatus};
+use super::status_entries::Kind;
 use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
 use crate::sync::locked;

@@ -27,7 +27,7 @@ impl Describe for Thing {
 fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
     let monitor = Monitor::default();
     let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.list(Kind::Watch, Arc::new(Thing(key)))).into();
-    let keys = || monitor.0.holdings.of(Kind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
+    let keys = || monitor.0.status_entries.of(Kind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
     assert_eq!(keys(), ["b", "a", "c"]);
     drop(listed);
     assert!(keys().is_empty());

@@ -25,7 +25,7 @@ pub(super) enum Precondition {
 
 /// The state of the key in etcd.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum KeyState {
     /// It has the value that we wrote last, at this revision.
     Ours(i64),
     /// It must be written again.
@@ -130,19 +130,19 @@ impl Ownership {
     }
 
     /// A write of `value` under `lease` was refused because its condition did not hold; `found` is the current key.
-    pub(super) fn refused(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> Found {
+    pub(super) fn refused(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> KeyState {
         match found {
             None => self.precondition = Precondition::Absent,
             // An earlier write of ours whose response was lost.
-            Some(found) if found.lease == lease && found.value == value => return Found::Ours(found.mod_revision),
+            Some(found) if found.lease == lease && found.value == value => return KeyState::Ours(found.mod_revision),
             // The first write of a registration replaces any other one, unless the registration is exclusive.
             Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
                 self.seen = found.mod_revision;
                 self.precondition = Precondition::At(found.mod_revision);
             }
-            Some(found) => return Found::Taken(found.value),
+            Some(found) => return KeyState::Taken(found.value),
         }
-        Found::Outdated
+        KeyState::Outdated
     }
 
     /// Whether a key that already exists may be written again:
@@ -162,37 +162,41 @@ impl Ownership {
     }
 
     /// Applies an update of the watch on the key.
-    pub(super) fn saw(&mut self, update: Update) -> Found {
+    pub(super) fn on_update(&mut self, update: Update) -> KeyState {
         match update {
             Update::Events { changes, .. } => {
                 // Only the newest change matters. Each revision has one change, and coalesced changes are a single one.
                 let newest = changes.into_iter().rfind(|change| change.revision() > self.seen);
-                newest.map_or(Found::Ours(self.seen), |change| match change {
-                    Change::Put { kv, .. } => self.saw_key(Some(kv)),
+                newest.map_or(KeyState::Ours(self.seen), |change| match change {
+                    Change::Put { kv, .. } => self.on_key(Some(kv)),
                     Change::Delete { revision, .. } => {
                         self.seen = revision;
-                        self.saw_key(None)
+                        self.on_key(None)
                     }
                 })
             }
-            Update::Resync(Snapshot { mut kvs, .. }) => self.saw_key(kvs.pop()),
-            Update::Connected(_) => Found::Ours(self.seen),
+            Update::Resync(Snapshot { mut kvs, .. }) => self.on_key(kvs.pop()),
+            Update::Connected(_) => KeyState::Ours(self.seen),
         }
     }
 
-    fn saw_key(&mut self, key: Option<KeyValue>) -> Found {
+    fn on_key(&mut self, key: Option<KeyValue>) -> KeyState {
         let Some(kv) = key else {
             self.precondition = Precondition::Absent;
-            return Found::Outdated;
+            return KeyState::Outdated;
         };
         if !self.may_replace(&kv) {
-            return Found::Taken(kv.value);
+            return KeyState::Taken(kv.value);
         }
         self.seen = kv.mod_revision;
         self.precondition = Precondition::At(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
         let is_newest = kv.value == *self.value;
-        if is_newest && self.leases.back() == Some(&kv.lease) { Found::Ours(kv.mod_revision) } else { Found::Outdated }
+        if is_newest && self.leases.back() == Some(&kv.lease) {
+            KeyState::Ours(kv.mod_revision)
+        } else {
+            KeyState::Outdated
+        }
     }
 }
 

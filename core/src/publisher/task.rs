@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::ownership::{Found, Ownership};
+use super::ownership::{KeyState, Ownership};
 use super::removals::Removals;
 use super::status::{LOG, Plan, RegistrationState, Shared, Status, Subject};
 use crate::descriptor::Descriptor;
@@ -73,7 +73,7 @@ impl Task {
     /// A program may keep many thousand registrations. So the futures that only run for a moment are boxed, and only
     /// the small future that waits for a change takes memory all the time.
     pub(super) async fn run(mut self: Box<Self>) {
-        let mut found = Found::Outdated;
+        let mut found = KeyState::Outdated;
         let why = loop {
             if let Some(why) = Box::pin(self.settle(found)).await {
                 break why;
@@ -84,7 +84,7 @@ impl Task {
     }
 
     /// Acts on what was found, until the newest value is in etcd. If the registration ends first, returns why.
-    async fn settle(&mut self, found: Found) -> Option<&'static str> {
+    async fn settle(&mut self, found: KeyState) -> Option<&'static str> {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
             biased;
@@ -96,8 +96,8 @@ impl Task {
     }
 
     /// Publishes the newest value, with pauses after failures. Never returns if another process has the id.
-    async fn publish(&mut self, found: Found) {
-        if let Found::Taken(other) = found {
+    async fn publish(&mut self, found: KeyState) {
+        if let KeyState::Taken(other) = found {
             self.stop_on_conflict(&other).await;
         }
         for predecessor in std::mem::take(&mut self.predecessors) {
@@ -154,18 +154,18 @@ impl Task {
 
     /// Waits until the key must be written again (for a newer value, a lost lease, or a change of the key by another
     /// client), another process has taken the id, or the registration ends.
-    async fn until_changed(&mut self) -> Found {
+    async fn until_changed(&mut self) -> KeyState {
         if self.shared.status().state() == RegistrationState::Paused {
             return Box::pin(self.until_resumed()).await;
         }
         let Self { shared, lease, watch, ownership, tasks, .. } = self;
-        let (Some(lease), Some(watch)) = (lease.as_ref(), watch.as_mut()) else { return Found::Outdated };
+        let (Some(lease), Some(watch)) = (lease.as_ref(), watch.as_mut()) else { return KeyState::Outdated };
         let asked = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
             match lease.why_lost() {
-                Some(CLOSED) => return Found::Outdated,
+                Some(CLOSED) => return KeyState::Outdated,
                 Some(why) => {
                     let what = shared.subject.choose("a registration", "a published key");
                     tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} has ended");
@@ -176,14 +176,14 @@ impl Task {
             shared.refresh();
             let found = tokio::select! {
                 biased;
-                () = tasks.closing() => return Found::Outdated,
+                () = tasks.closing() => return KeyState::Outdated,
                 () = lease_changed => continue,
-                update = watch.next() => ownership.saw(update),
-                () = shared.until(asked) => return Found::Outdated,
+                update = watch.next() => ownership.on_update(update),
+                () = shared.until(asked) => return KeyState::Outdated,
             };
             match found {
-                Found::Ours(_) => {}
-                Found::Outdated => break,
+                KeyState::Ours(_) => {}
+                KeyState::Outdated => break,
                 taken => return taken,
             }
         }
@@ -192,12 +192,12 @@ impl Task {
             // Its lease may be about to end too: when a lease is revoked, the watch reports the deleted key first.
             self.earlier.extend(self.lease.take());
         }
-        Found::Outdated
+        KeyState::Outdated
     }
 
     /// Waits until a paused registration is resumed or ends, or the key must be deleted again. If the lease ends
     /// meanwhile, the next write takes a new one.
-    async fn until_resumed(&mut self) -> Found {
+    async fn until_resumed(&mut self) -> KeyState {
         let Self { shared, watch, ownership, tasks, .. } = self;
         let asked = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
         while !ownership.may_exist() {
@@ -212,10 +212,10 @@ impl Task {
                 () = tasks.closing() => break,
                 () = shared.until(asked) => break,
                 // Another process that has registered the id meanwhile keeps it. `write` finds out.
-                update = update => drop(ownership.saw(update)),
+                update = update => drop(ownership.on_update(update)),
             }
         }
-        Found::Outdated
+        KeyState::Outdated
     }
 
     /// Another process has the id, with the value `other`: removes whatever we still have in etcd, reports the conflict

@@ -160,7 +160,7 @@ impl Sessions {
             () = state.lease.lost() => (state.lease.why_lost().unwrap_or("lost"), true),
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
             () = state.idle_for(state.lease.ttl()) => ("idle", false),
-            never = state.log_suspicion() => match never {},
+            never = state.log_overdue_renewals() => match never {},
             never = state.delete_restored() => match never {},
         };
         state.lease.lose(why);

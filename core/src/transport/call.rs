@@ -37,7 +37,7 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future discards the response. A write that was sent may still be applied.
     pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
-        let begun = BootTime::now();
+        let started = BootTime::now();
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.
         let response = match span.is_disabled() {
@@ -45,7 +45,7 @@ impl Transport {
             false => Box::pin(self.response(&call, request)).instrument(span).await,
         };
         let now = BootTime::now();
-        self.monitor().metrics().request(call.op, now.until(begun), &response);
+        self.monitor().metrics().request(call.op, now.until(started), &response);
         if !response
             .as_ref()
             .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))

@@ -36,10 +36,10 @@ pub(super) struct Refused(String);
 ///
 /// # Errors
 /// [`Refused`], or the error of the connection. If the request is refused permanently, the id is unknown.
-pub(super) async fn ask(connection: &Connection) -> Result<u64, BoxError> {
-    let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Again;
-    let response = match connection.ask(None, &StatusRequest {}, MAX_RESPONSE).await {
-        Err(status) if !is_temporary(&status) => connection.ask(None, &TxnRequest::default(), MAX_RESPONSE).await,
+pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
+    let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Retry;
+    let response = match connection.call(None, &StatusRequest {}, MAX_RESPONSE).await {
+        Err(status) if !is_temporary(&status) => connection.call(None, &TxnRequest::default(), MAX_RESPONSE).await,
         response => response,
     };
     match response {

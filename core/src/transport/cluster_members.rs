@@ -126,12 +126,12 @@ impl Transport {
 /// The id of the cluster whose member answers first at an address of the host; None without a response.
 async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
     let request = MemberListRequest { linearizable: false };
-    let response = ask_host(address, target, token.as_ref(), &request).await.ok()?;
+    let response = call_host(address, target, token.as_ref(), &request).await.ok()?;
     PbMemberListResponse::decode(response).ok().map(|list| cluster_id(&list))
 }
 
 /// Sends the request to all addresses of a host, on new connections, and returns the first response.
-pub(super) async fn ask_host<R: Request>(
+pub(super) async fn call_host<R: Request>(
     address: &Address,
     target: &Target,
     token: Option<&HeaderValue>,
@@ -139,7 +139,7 @@ pub(super) async fn ask_host<R: Request>(
 ) -> Result<BytesMut, Status> {
     let ask = |socket| {
         let connection = Connection::new(&target.at(socket));
-        Box::pin(async move { connection.ask(token, request, R::METHOD.max_response).await })
+        Box::pin(async move { connection.call(token, request, R::METHOD.max_response).await })
     };
     let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;
     Ok(select_ok(sockets.into_iter().map(ask)).await?.0)

@@ -56,7 +56,7 @@ impl Voter {
     }
 
     /// The vote, if the address has reported it for long enough and often enough to replace our cluster.
-    fn lasting_vote(&self) -> Option<u64> {
+    fn stable_vote(&self) -> Option<u64> {
         let has_lasted = self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last);
         self.vote().filter(|_| has_lasted && self.reports >= REPLACEMENT_REPORTS)
     }
@@ -164,7 +164,7 @@ impl ClusterVote {
         if self.voters.values().any(|voter| voter.vote() == Some(old)) {
             return None;
         }
-        let votes = self.tally(Voter::lasting_vote);
+        let votes = self.tally(Voter::stable_vote);
         let has_named_a_cluster = |voter: &Voter| voter.id.filter(|id| *id != UNKNOWN_CLUSTER).map(drop);
         majority(&votes, self.tally(has_named_a_cluster).len())
     }

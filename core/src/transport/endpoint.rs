@@ -254,10 +254,10 @@ impl Endpoint {
         let probe =
             Probe::new(&self.shared.probe_key, self.shared.tokens.current().header.clone(), &self.shared.cluster);
         let connection = self.connections().connection(TrafficClass::Unary);
-        let begun = BootTime::now();
+        let started = BootTime::now();
         let ProbeResult { verdict, cause, is_permanent, replacement, .. } =
             probe.run(connection, &self.connector, timeout).await;
-        if verdict == Verdict::Silent && BootTime::now() > begun.plus(timeout + MAX_TIMER_DELAY) {
+        if verdict == Verdict::Silent && BootTime::now() > started.plus(timeout + MAX_TIMER_DELAY) {
             // This process was not scheduled for a while, so the endpoint did not get its full time. Probe again with
             // a longer timeout instead of marking it down.
             locked(&self.health).extend_timeout();
@@ -279,11 +279,11 @@ impl Endpoint {
             (verdict != Verdict::Alive).then(|| Failure { message: self.describe_failure(&cause), is_permanent });
         if verdict == Verdict::Alive {
             self.has_answered.store(true, Ordering::Relaxed);
-            self.alive.store(begun.as_nanos(), Ordering::Relaxed);
+            self.alive.store(started.as_nanos(), Ordering::Relaxed);
         }
         let change = {
             let mut health = locked(&self.health);
-            let has_alternative = self.shared.has_healthy_besides(health.state());
+            let has_alternative = self.shared.has_other_healthy(health.state());
             let change = health.apply_verdict(verdict, BootTime::now(), fastrand::f64(), has_alternative);
             self.publish(health.state());
             change
@@ -353,7 +353,7 @@ fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> Ad
         let context = Arc::clone(&context);
         Box::pin(async move {
             let (address, shared, warned_of) = &*context;
-            let admitted = shared.cluster.admit(id.0, cluster_id::ask(&connection).await?).await;
+            let admitted = shared.cluster.admit(id.0, cluster_id::fetch(&connection).await?).await;
             if let Err(wrong @ WrongCluster::Other { found, .. }) = &admitted
                 && warned_of.swap(*found, Ordering::Relaxed) != *found
             {

@@ -28,7 +28,7 @@ pub(super) enum RetryAction {
     /// Nothing: the error is the result.
     None,
     /// Retry, after a pause or at another endpoint.
-    Again,
+    Retry,
     /// Renew the token, then retry.
     NewToken,
 }
@@ -53,9 +53,9 @@ impl ErrorClass {
 }
 
 /// A temporary failure after which it is unknown whether the request was applied.
-const UNKNOWN: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Unknown, RetryAction::Again);
+const UNKNOWN: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Unknown, RetryAction::Retry);
 /// A temporary refusal: nothing was applied, and a retry may succeed.
-const NOT_NOW: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Refused, RetryAction::Again);
+const REFUSED_FOR_NOW: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Refused, RetryAction::Retry);
 const STALE_TOKEN: ErrorClass =
     ErrorClass::new(ErrorKind::Unauthenticated, SendOutcome::Refused, RetryAction::NewToken);
 
@@ -76,18 +76,18 @@ const MESSAGES: &[(&str, ErrorClass)] = &[
     // Errors of raft and the lessor, for which etcd has no code. Raft stopped while it was receiving the proposal.
     ("raft: stopped", UNKNOWN),
     // The leader is transferring its leadership, or was removed. Raft refuses the proposal before it appends anything.
-    ("raft proposal dropped", NOT_NOW),
+    ("raft proposal dropped", REFUSED_FOR_NOW),
     // A former leader reports this when it renews a lease although it is no longer the leader.
-    ("not a primary lessor", NOT_NOW),
+    ("not a primary lessor", REFUSED_FOR_NOW),
     // Refused before it was proposed.
-    ("etcdserver: no leader", NOT_NOW),
-    ("etcdserver: not leader", NOT_NOW),
-    ("etcdserver: not capable", NOT_NOW),
-    ("etcdserver: rpc not supported for learner", NOT_NOW),
-    ("etcdserver: unhealthy cluster", NOT_NOW),
+    ("etcdserver: no leader", REFUSED_FOR_NOW),
+    ("etcdserver: not leader", REFUSED_FOR_NOW),
+    ("etcdserver: not capable", REFUSED_FOR_NOW),
+    ("etcdserver: rpc not supported for learner", REFUSED_FOR_NOW),
+    ("etcdserver: unhealthy cluster", REFUSED_FOR_NOW),
     (
         "etcdserver: too many requests",
-        ErrorClass::new(ErrorKind::ResourceExhausted, SendOutcome::Refused, RetryAction::Again),
+        ErrorClass::new(ErrorKind::ResourceExhausted, SendOutcome::Refused, RetryAction::Retry),
     ),
     ("invalid user ID or password", ErrorClass::refused(ErrorKind::Unauthenticated)),
     ("auth: authentication failed", ErrorClass::refused(ErrorKind::Unauthenticated)),
@@ -123,8 +123,8 @@ const MESSAGES: &[(&str, ErrorClass)] = &[
     ("unknown method", ErrorClass::refused(ErrorKind::Unsupported)),
     // A proxy has refused to pass the request on. After any other status it may have done so: nginx answers 404 instead
     // of 502 if its error page is missing.
-    ("HTTP status 401", NOT_NOW),
-    ("HTTP status 403", NOT_NOW),
+    ("HTTP status 401", REFUSED_FOR_NOW),
+    ("HTTP status 403", REFUSED_FOR_NOW),
     (TOO_LARGE_FOR_PROXY, ErrorClass::refused(ErrorKind::ResourceExhausted)),
 ];
 
@@ -150,7 +150,7 @@ pub(super) fn is_not_enabled(text: &str) -> bool {
 
 /// Whether the member cannot serve because of the state of its cluster, so that another member may be able to.
 pub(super) fn is_leader_error(text: &str) -> bool {
-    text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == NOT_NOW)
+    text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == REFUSED_FOR_NOW)
 }
 
 /// A description of the size limit that the request has exceeded, if it was refused because of its size.
@@ -168,7 +168,7 @@ pub(super) fn exceeded_limit(status: &Status) -> Option<&'static str> {
 pub(super) fn is_proxy_error(status: &Status) -> bool {
     let text = status.message();
     match by_message(text) {
-        Some(class) => class == NOT_NOW && text.contains("HTTP status"),
+        Some(class) => class == REFUSED_FOR_NOW && text.contains("HTTP status"),
         None => is_code_of_proxy(status.code(), text),
     }
 }
@@ -229,7 +229,7 @@ fn by_source(source: &(dyn StdError + 'static)) -> ErrorClass {
 /// The error as users see it.
 pub(super) fn into_error(op: &'static str, key: &[u8], status: &Status) -> Error {
     let class = class(status);
-    let retryable = class.action == RetryAction::Again || is_old_revision(status.message());
+    let retryable = class.action == RetryAction::Retry || is_old_revision(status.message());
     let error = Error::new(class.kind, op).with_retryable(retryable).with_source(root_message(status));
     if key.is_empty() { error } else { error.with_key(key) }
 }

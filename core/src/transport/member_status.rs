@@ -8,7 +8,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use prost::Message;
 
-use super::cluster_members::ask_host;
+use super::cluster_members::call_host;
 use super::error_class::root_message;
 use super::handle::Transport;
 use super::http2::connection::Connection;
@@ -68,8 +68,8 @@ impl Transport {
         let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
         let (token, request) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
         let response = match socket.map(|socket| Connection::new(&target.at(socket))) {
-            Some(connection) => connection.ask(token.as_ref(), request, StatusRequest::METHOD.max_response).await,
-            None => ask_host(address, &target, token.as_ref(), request).await,
+            Some(connection) => connection.call(token.as_ref(), request, StatusRequest::METHOD.max_response).await,
+            None => call_host(address, &target, token.as_ref(), request).await,
         };
         PbStatusResponse::decode(response.map_err(|status| root_message(&status))?).map_err(|error| error.to_string())
     }

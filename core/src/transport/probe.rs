@@ -81,7 +81,7 @@ impl<'a> Probe<'a> {
     /// Probes over `connection`; if it is misdirected, or stays silent for half of `timeout`, also over a new one.
     pub(super) async fn run(&self, connection: Connection, connector: &Connector, timeout: Duration) -> ProbeResult {
         let (is_responding, refusal) = (AtomicBool::new(false), OnceLock::new());
-        let mut existing = pin!(self.ask(&connection, false));
+        let mut existing = pin!(self.send(&connection, false));
         let mut fresh = pin!(async {
             tokio::time::sleep(timeout / 2).await;
             let result = self.run_on_new_connection(connector, &is_responding).await;
@@ -125,9 +125,9 @@ impl<'a> Probe<'a> {
     /// Probes over a new connection. Sets `is_responding` if a serializable read, which needs no quorum, is answered.
     async fn run_on_new_connection(&self, connector: &Connector, is_responding: &AtomicBool) -> ProbeResult {
         let connection = connector.connection(TrafficClass::Unary);
-        let mut with_quorum = pin!(self.ask(&connection, false));
+        let mut with_quorum = pin!(self.send(&connection, false));
         let serializable = async {
-            let result = self.ask(&connection, true).await;
+            let result = self.send(&connection, true).await;
             is_responding.store(result.verdict == Verdict::Alive, Ordering::Relaxed);
         };
         let result = tokio::select! {
@@ -138,7 +138,7 @@ impl<'a> Probe<'a> {
         ProbeResult { replacement: (result.verdict == Verdict::Alive).then(|| connection.clone()), ..result }
     }
 
-    async fn ask(&self, connection: &Connection, serializable: bool) -> ProbeResult {
+    async fn send(&self, connection: &Connection, serializable: bool) -> ProbeResult {
         let mut tries = 0;
         loop {
             let status = match self.read(connection, serializable).await.map(|id| self.cluster.check(id)) {
@@ -174,7 +174,7 @@ impl<'a> Probe<'a> {
     async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
         let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
         connection
-            .ask(self.token.as_ref(), &request, MAX_RESPONSE)
+            .send(self.token.as_ref(), &request, MAX_RESPONSE)
             .await
             .map(|response| cluster_id::of_response(&response))
     }

@@ -73,8 +73,8 @@ impl RetryPolicy {
             RetryAction::None => RetryDecision::Stop,
             _ if self.kind == CallKind::Write && class.outcome == SendOutcome::Unknown => RetryDecision::Stop,
             RetryAction::NewToken => RetryDecision::NewToken,
-            RetryAction::Again if self.in_flight > 0 => RetryDecision::Wait,
-            RetryAction::Again => {
+            RetryAction::Retry if self.in_flight > 0 => RetryDecision::Wait,
+            RetryAction::Retry => {
                 self.failures = self.failures.saturating_add(1);
                 let doubled = MIN_PAUSE.saturating_mul(1 << (self.failures - 1).min(8));
                 RetryDecision::Pause(doubled.min(MAX_PAUSE))

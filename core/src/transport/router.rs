@@ -160,7 +160,7 @@ impl<'a> RoutedRequest<'a> {
             };
             let unreachable = failure::is_connect(&*error);
             endpoint.report(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Failed });
-            if !self.attempt.unsent.is_here() {
+            if !self.attempt.unsent.is_pending() {
                 return Err(error);
             }
             if unreachable || !std::mem::take(&mut self.may_retry_endpoint) {

@@ -60,7 +60,7 @@ impl SharedState {
     }
 
     /// Whether there is a healthy endpoint besides one that is in `state`.
-    pub(super) fn has_healthy_besides(&self, state: HealthState) -> bool {
+    pub(super) fn has_other_healthy(&self, state: HealthState) -> bool {
         self.healthy.load(Ordering::Relaxed) > usize::from(state == HealthState::Healthy)
     }
 }

@@ -61,7 +61,7 @@ pub(super) struct Cursor {
     /// knows the state.
     now_after: Option<i64>,
     /// Whether a response has arrived.
-    has_begun: bool,
+    has_started: bool,
     /// Whether a member whose revision is below the start revision may merely be lagging.
     may_lag: bool,
     /// The id of the cluster, or 0 if unknown. Revisions of different clusters cannot be compared.
@@ -78,7 +78,7 @@ impl Cursor {
             next: revision.max(1),
             may_lie_ahead: false,
             now_after: None,
-            has_begun: false,
+            has_started: false,
             may_lag: true,
             cluster: 0,
             term: 0,
@@ -110,7 +110,7 @@ impl Cursor {
     /// was compacted, etcd reports that. A watch that resumes at a compacted revision itself misses a delete at that
     /// revision, before etcd 3.4.36 and 3.5.18.
     pub(super) fn start(&self) -> Option<i64> {
-        let start = if self.has_begun { self.next.saturating_sub(1).max(1) } else { self.next };
+        let start = if self.has_started { self.next.saturating_sub(1).max(1) } else { self.next };
         self.now_after.is_none().then_some(start)
     }
 
@@ -135,7 +135,7 @@ impl Cursor {
         if !self.may_lag && message.created && is_behind {
             return Step::Invalidated(Cause::StoreBehind);
         }
-        (self.has_begun, self.may_lag) = (true, false);
+        (self.has_started, self.may_lag) = (true, false);
         self.may_lie_ahead &= message.revision.saturating_add(1) < self.next;
         if message.cluster != 0 {
             self.cluster = message.cluster;

@@ -132,7 +132,7 @@ impl Task {
             self.is_down = true;
             // A probe may end a silent stream before its own heartbeat does.
             if let Some(since) = heartbeat.silent_since(BootTime::now()) {
-                self.watches.values().for_each(|watch| watch.fell_silent(since));
+                self.watches.values().for_each(|watch| watch.mark_unresponsive(since));
             }
             // Watches that were added while the stream was being opened are disconnected too.
             while let Ok(command) = self.commands.try_recv() {
@@ -256,7 +256,7 @@ impl Task {
                             heartbeat.record_activity(at);
                         }
                         Action::Unanswered(..) => {
-                            self.watches.values().for_each(|watch| watch.fell_silent(heartbeat.last_activity()));
+                            self.watches.values().for_each(|watch| watch.mark_unresponsive(heartbeat.last_activity()));
                             placement.suspect();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
                             return Err(failed("no response to a liveness check"));

@@ -109,7 +109,7 @@ impl Subscription {
     }
 
     /// The stream is abandoned. Its last activity was at `last_activity`.
-    pub(super) fn fell_silent(&self, last_activity: BootTime) {
+    pub(super) fn mark_unresponsive(&self, last_activity: BootTime) {
         self.buffer.set_disconnected_since(Some(last_activity));
     }
 

@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Server, eventually};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{ChildStdout, Command};
 
-const SOON: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn start(program: &str, server: &Server) -> Command {
     let mut command = Command::new(program);
@@ -17,7 +17,7 @@ fn start(program: &str, server: &Server) -> Command {
 
 /// Returns the output of a program after it has exited successfully.
 async fn output_of(mut command: Command) -> Vec<String> {
-    let output = tokio::time::timeout(SOON, command.output()).await.expect("it exits").expect("it runs");
+    let output = tokio::time::timeout(WAIT_TIMEOUT, command.output()).await.expect("it exits").expect("it runs");
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
 }
@@ -54,7 +54,7 @@ async fn the_example_of_a_watch_reports_each_change() {
     kv.put("/go-core/flags/old", "on", None).await.expect("put");
     let program = tokio::spawn(output_of(start(env!("CARGO_BIN_EXE_watch"), &server)));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
-    eventually(SOON, "it watches", watched).await;
+    eventually(WAIT_TIMEOUT, "it watches", watched).await;
     kv.put("/go-core/flags/new", "on", None).await.expect("put");
     kv.delete("/go-core/flags/old", None).await.expect("delete");
     kv.put("/go-core/flags/end", "", None).await.expect("put");
@@ -71,11 +71,12 @@ async fn the_examples_of_a_service_find_each_other_until_sigterm_ends_the_instan
     let instance = start(env!("CARGO_BIN_EXE_registry"), &server).spawn().expect("it runs");
     // The watches are those of the instance's key, of the view and of the events.
     let watched = async || (server.metrics().await.watchers() == 3).then_some(());
-    eventually(SOON, "it is registered, and found", watched).await;
+    eventually(WAIT_TIMEOUT, "it is registered, and found", watched).await;
     let pid = instance.id().expect("it runs").try_into().expect("a pid");
     // SAFETY: plain system call; the process is our child and not yet waited for.
     assert_eq!(unsafe { libc::kill(pid, libc::SIGTERM) }, 0);
-    let output = tokio::time::timeout(SOON, instance.wait_with_output()).await.expect("it exits").expect("it ran");
+    let output =
+        tokio::time::timeout(WAIT_TIMEOUT, instance.wait_with_output()).await.expect("it exits").expect("it ran");
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     assert_eq!(String::from_utf8_lossy(&output.stdout).lines().last(), Some("deregistered"));
     let output = finder.await.expect("no panic");
@@ -95,7 +96,7 @@ async fn the_example_of_a_configuration_follows_its_file_and_etcd() {
     command.current_dir(directory.path());
     let program = tokio::spawn(output_of(command));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
-    eventually(SOON, "it follows etcd", watched).await;
+    eventually(WAIT_TIMEOUT, "it follows etcd", watched).await;
     kv.put("/go-core/config/billing/port", "0", None).await.expect("put");
     kv.put("/go-core/config/billing/port", "8081", None).await.expect("put");
     kv.put("/go-core/config/billing/end", "true", None).await.expect("put");
@@ -140,5 +141,5 @@ async fn next(lines: &mut Lines<BufReader<ChildStdout>>, end: &str) -> String {
             }
         }
     };
-    tokio::time::timeout(SOON, found).await.unwrap_or_else(|_| panic!("no line ends with {end:?}"))
+    tokio::time::timeout(WAIT_TIMEOUT, found).await.unwrap_or_else(|_| panic!("no line ends with {end:?}"))
 }

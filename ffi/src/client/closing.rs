@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Operation};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout};
 
 use crate::client::{CALLBACK_TIMEOUT, gocore_etcd_client};
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
-use crate::common::client_shared::{ClientShared, Until, left};
+use crate::common::client_shared::{ClientShared, OptionalDeadline, left};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::dispatch::Queue;
@@ -42,7 +42,7 @@ pub extern "C" fn gocore_etcd_client_close_async(
 ) -> gocore_etcd_status {
     begin("client.close_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let until = client.set_close_deadline(limit(op, timeout_ms)?, CALLBACK_TIMEOUT);
+        let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.closing.cancel();
         let (closing, others) = (client.client.clone(), client.others_ended());
         let work = client.unless_over(op, async move {
@@ -50,8 +50,8 @@ pub extern "C" fn gocore_etcd_client_close_async(
             others.await;
             closed
         });
-        let limits = (left(until), CancelToken::new());
-        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: |(), _| () })
+        let wait = (left(until), CancelToken::new());
+        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: |(), _| () })
     })
 }
 
@@ -81,9 +81,9 @@ pub extern "C" fn gocore_etcd_client_finish(
     let op = "client.finish";
     enter(op, err, || {
         let client = handle(op, "client", client)?;
-        let until = match (limit(op, timeout_ms)?, client.close_deadline()) {
-            (Limit::Default, Some(until)) => until,
-            (limit, _) => client.set_close_deadline(limit, FINISH_TIMEOUT),
+        let until = match (parse_timeout(op, timeout_ms)?, client.close_deadline()) {
+            (Timeout::Default, Some(until)) => until,
+            (timeout, _) => client.set_close_deadline(timeout, FINISH_TIMEOUT),
         };
         match &client.executor {
             CallbackExecutor::Dispatch(queue) if !executor::is_inside() => finish(op, &client, queue, until),
@@ -94,7 +94,7 @@ pub extern "C" fn gocore_etcd_client_finish(
 }
 
 /// Closes while this thread runs the callbacks, because closing may wait for them.
-fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Until) -> Result<()> {
+fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: OptionalDeadline) -> Result<()> {
     let runtime = client.runtime(op)?;
     client.closing.cancel();
     let (closing, ended) = (client.client.clone(), client.all_ended());
@@ -114,7 +114,7 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Un
             drop(outcome.set(closed));
             queue_to_wake.wake();
         };
-        Operation::start(&same_runtime, op, Limit::Never, CancelToken::new(), rest.map(Ok), report);
+        Operation::start(&same_runtime, op, Timeout::Never, CancelToken::new(), rest.map(Ok), report);
     };
     Operation::start(&runtime, op, left(until), CancelToken::new(), close, complete);
     drop(runtime);

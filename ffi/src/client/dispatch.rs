@@ -8,7 +8,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::bridge::failed;
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, limit};
+use crate::common::args::{Handle, getter, handle, parse_timeout};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
@@ -37,12 +37,12 @@ pub extern "C" fn gocore_etcd_client_dispatch(
     enter(op, err, || {
         let out = Plain::new(count);
         let client = handle(op, "client", client)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let CallbackExecutor::Dispatch(queue) = &client.executor else {
             let why = "connected without GOCORE_ETCD_CALLBACKS_DISPATCH: its callbacks run on the library's threads";
             return Err(failed(ErrorKind::WrongContext, op, why));
         };
-        out.put(queue.dispatch(max, limit));
+        out.put(queue.dispatch(max, timeout));
         Ok(OK)
     })
 }

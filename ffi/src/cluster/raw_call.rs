@@ -6,10 +6,10 @@ use std::ffi::{c_char, c_void};
 use std::ptr;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Limit, renamed};
+use gocore_etcd_core::bridge::{Timeout, renamed};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{bytes, getter, handle, limit, string};
+use crate::common::args::{bytes, getter, handle, parse_timeout, string};
 use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -43,7 +43,7 @@ fn prepare(
 ) -> Result<Request<gocore_etcd_raw_response>> {
     let (method, request) =
         (string(op, "method", method)?.to_owned(), bytes(op, "request", request, request_len)?.to_vec());
-    let (client, timeout) = (client.client.clone(), limit(op, timeout_ms)?.for_request());
+    let (client, timeout) = (client.client.clone(), parse_timeout(op, timeout_ms)?.for_request());
     Ok(Box::pin(async move {
         let response = match timeout {
             Some(timeout) => client.raw_call_within(&method, request, timeout).await,
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
         let out = Out::new(op, "response", response)?;
         let client = handle(op, "client", client)?;
         let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
-        out.give(client.wait(op, Limit::Never, work)?);
+        out.give(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
 }

@@ -13,7 +13,7 @@ use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Limit, failed, invalid};
+use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Timeout, failed, invalid};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
 /// The longest timeout: a year. A longer one is a mistake, or was meant to be -1.
@@ -147,11 +147,11 @@ pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *
 }
 
 /// A timeout: 0 is the call's default, -1 is none.
-pub(crate) fn limit(op: &'static str, timeout_ms: i64) -> Result<Limit> {
+pub(crate) fn parse_timeout(op: &'static str, timeout_ms: i64) -> Result<Timeout> {
     match timeout_ms {
-        0 => Ok(Limit::Default),
-        -1 => Ok(Limit::Never),
-        ms => milliseconds(op, "timeout_ms", ms).map(Limit::After),
+        0 => Ok(Timeout::Default),
+        -1 => Ok(Timeout::Never),
+        ms => milliseconds(op, "timeout_ms", ms).map(Timeout::After),
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, Limit, PerProcess, Runtime, failed, happens_before, wait_for_threads,
+    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, failed, happens_before, wait_for_threads,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;
@@ -91,31 +91,31 @@ impl Background {
 
     /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads
     /// have ended, so that tools such as valgrind find none at the end of the program.
-    pub(crate) fn end_threads(&self, limit: Limit) {
+    pub(crate) fn end_threads(&self, timeout: Timeout) {
         drop(self.running.write().unwrap_or_else(PoisonError::into_inner).take());
-        let limit = match limit {
-            Limit::After(limit) => limit.min(THREADS_TIMEOUT),
-            Limit::Default | Limit::Never => THREADS_TIMEOUT,
+        let timeout = match timeout {
+            Timeout::After(timeout) => timeout.min(THREADS_TIMEOUT),
+            Timeout::Default | Timeout::Never => THREADS_TIMEOUT,
         };
-        wait_for_threads(limit, || RUNNING.get().load(Ordering::Relaxed) == 0 && end_unless_needed());
+        wait_for_threads(timeout, || RUNNING.get().load(Ordering::Relaxed) == 0 && end_unless_needed());
     }
 
     /// Runs `work` on the runtime and blocks until it ends.
     pub(crate) fn wait<T: Send + 'static>(
         &self,
         op: &'static str,
-        limit: Limit,
+        timeout: Timeout,
         work: impl Future<Output = Result<T>> + Send + 'static,
     ) -> Result<T> {
-        wait(&self.runtime(op)?, op, limit, CancelToken::new(), work)
+        wait(&self.runtime(op)?, op, timeout, CancelToken::new(), work)
     }
 
     /// Blocks until no callback can come any more.
     /// # Errors
     /// DeadlineExceeded if a callback still runs at the timeout.
-    pub(crate) fn wait_for_callbacks(&self, op: &'static str, limit: Limit) -> Result<()> {
+    pub(crate) fn wait_for_callbacks(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let ended = self.all_ended();
-        self.wait(op, limit, ended.map(Ok)).map_err(|error| match error.kind() {
+        self.wait(op, timeout, ended.map(Ok)).map_err(|error| match error.kind() {
             ErrorKind::DeadlineExceeded => failed(error.kind(), op, "callbacks still run"),
             _ => error,
         })

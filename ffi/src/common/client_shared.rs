@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::bridge::Timeout;
 use gocore_etcd_core::{Client, Result};
 
 use crate::common::background::Background;
@@ -17,15 +17,15 @@ pub(crate) struct ClientShared {
     /// The configured timeout for closing. Zero is the default of each call.
     close_timeout: Duration,
     /// The deadline for closing, once it has begun.
-    close_by: Mutex<Option<Until>>,
+    close_by: Mutex<Option<OptionalDeadline>>,
 }
 
 /// A deadline. None means that there is none.
-pub(crate) type Until = Option<Instant>;
+pub(crate) type OptionalDeadline = Option<Instant>;
 
 /// The time left until the deadline, as a timeout.
-pub(crate) fn left(until: Until) -> Limit {
-    until.map_or(Limit::Never, |at| Limit::After(at.saturating_duration_since(Instant::now())))
+pub(crate) fn left(until: OptionalDeadline) -> Timeout {
+    until.map_or(Timeout::Never, |at| Timeout::After(at.saturating_duration_since(Instant::now())))
 }
 
 impl ClientShared {
@@ -33,31 +33,31 @@ impl ClientShared {
         Self { client, background: Arc::new(background), close_timeout, close_by: Mutex::default() }
     }
 
-    /// Sets the deadline for closing, counted from now. The timeout is `limit` if one is given, else the client's
+    /// Sets the deadline for closing, counted from now. The timeout is `timeout` if one is given, else the client's
     /// configured close timeout, else `default`.
-    pub(crate) fn set_close_deadline(&self, limit: Limit, default: Duration) -> Until {
-        let limit = match limit {
-            Limit::Default if self.close_timeout.is_zero() => default,
-            Limit::Default => self.close_timeout,
-            Limit::After(limit) => limit,
-            Limit::Never => Duration::MAX,
+    pub(crate) fn set_close_deadline(&self, timeout: Timeout, default: Duration) -> OptionalDeadline {
+        let timeout = match timeout {
+            Timeout::Default if self.close_timeout.is_zero() => default,
+            Timeout::Default => self.close_timeout,
+            Timeout::After(timeout) => timeout,
+            Timeout::Never => Duration::MAX,
         };
-        let until = Instant::now().checked_add(limit);
+        let until = Instant::now().checked_add(timeout);
         *self.close_by.lock().unwrap_or_else(PoisonError::into_inner) = Some(until);
         until
     }
 
     /// The deadline that was set when closing began, if it has.
-    pub(crate) fn close_deadline(&self) -> Option<Until> {
+    pub(crate) fn close_deadline(&self) -> Option<OptionalDeadline> {
         *self.close_by.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Closes, and waits for the remaining callbacks where that is possible.
-    pub(crate) fn close(&self, op: &'static str, until: Until) -> Result<()> {
+    pub(crate) fn close(&self, op: &'static str, until: OptionalDeadline) -> Result<()> {
         self.closing.cancel();
         let closing = self.client.clone();
-        let limit = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
-        let closed = self.wait(op, Limit::Never, async move { closing.close_within(limit).await });
+        let timeout = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+        let closed = self.wait(op, Timeout::Never, async move { closing.close_within(timeout).await });
         // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
         // thread.
         let returned = match matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside() {

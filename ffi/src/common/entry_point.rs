@@ -8,7 +8,7 @@ use std::future::Future;
 
 pub(crate) use gocore_etcd_core::bridge::{BlockedSignals, panic_for_a_test};
 use gocore_etcd_core::bridge::{
-    CancelToken, Limit, Operation, Runtime, failed, guarded, happens_after, happens_before, maybe_applied, or_key,
+    CancelToken, Operation, Runtime, Timeout, failed, guarded, happens_after, happens_before, maybe_applied, or_key,
 };
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
@@ -36,11 +36,11 @@ pub(crate) fn enter(
     work: impl FnOnce() -> Result<gocore_etcd_status>,
 ) -> gocore_etcd_status {
     let _blocked = BlockedSignals::new();
-    enter_unshared(op, err, work)
+    enter_without_signal_mask(op, err, work)
 }
 
 /// As [`enter`], without blocking signals, for work that shares nothing with the runtime.
-pub(crate) fn enter_unshared(
+pub(crate) fn enter_without_signal_mask(
     op: &'static str,
     err: *mut *mut gocore_etcd_error,
     work: impl FnOnce() -> Result<gocore_etcd_status>,
@@ -69,18 +69,18 @@ pub(crate) fn enter_unshared(
 pub(crate) fn wait<T: Send + 'static>(
     runtime: &Runtime,
     op: &'static str,
-    limit: Limit,
+    timeout: Timeout,
     cancel: CancelToken,
     work: impl Future<Output = Result<T>> + Send + 'static,
 ) -> Result<T> {
     if Runtime::is_this_thread() {
         return Err(failed(ErrorKind::WrongContext, op, "a blocking call on the library's own thread"));
     }
-    Operation::run(runtime, op, limit, cancel, work)
+    Operation::run(runtime, op, timeout, cancel, work)
 }
 
 /// Marks the error of a write as "maybe applied" if the caller's timeout ended it. Adds `key` if it names none.
-pub(crate) fn mark_timed_out_write(error: Error, limit: Limit, key: &str) -> Error {
-    let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(limit, Limit::After(_));
+pub(crate) fn mark_timed_out_write(error: Error, timeout: Timeout, key: &str) -> Error {
+    let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(timeout, Timeout::After(_));
     or_key(if cut { maybe_applied(error) } else { error }, key)
 }

@@ -12,9 +12,9 @@ pub mod state;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Runtime};
+use gocore_etcd_core::bridge::{CancelToken, Runtime, Timeout};
 
-use crate::common::args::limit;
+use crate::common::args::parse_timeout;
 use crate::common::callback::completion::Ready;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::OK;
@@ -38,8 +38,8 @@ pub(crate) fn change(
     timeout_ms: i64,
     change: impl Future<Output = Result<()>> + Send + 'static,
 ) -> Result<gocore_etcd_status> {
-    let limit = limit(op, timeout_ms)?;
-    client.wait(op, limit, change).map_err(|error| mark_timed_out_write(error, limit, key))?;
+    let timeout = parse_timeout(op, timeout_ms)?;
+    client.wait(op, timeout, change).map_err(|error| mark_timed_out_write(error, timeout, key))?;
     Ok(OK)
 }
 
@@ -68,11 +68,11 @@ pub(crate) fn change_async(
     op: &'static str,
     client: &Arc<ClientShared>,
     key: &str,
-    limit: Limit,
+    timeout: Timeout,
     change: impl Future<Output = Result<()>> + Send + 'static,
 ) -> Ready<ClientShared, EagerRequest, Unchanged<()>> {
     // A release continues while the client closes.
     let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_over(op, change)) };
-    let (owner, limits, key) = (client.clone(), (limit, CancelToken::new()), key.to_owned());
-    Ready { owner, limits, key, writes: true, work, make: |(), _| () }
+    let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());
+    Ready { owner, wait, key, writes: true, work, make: |(), _| () }
 }

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{CancelToken, Limit, failed};
+use gocore_etcd_core::bridge::{CancelToken, Timeout, failed};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use crate::common::callback::completion::Ready;
@@ -25,6 +25,6 @@ pub(crate) fn ready<T>(
     if client.closing.is_cancelled() {
         return Err(failed(ErrorKind::Closed, op, "the client is closed"));
     }
-    let limits = (Limit::Never, CancelToken::new());
-    Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: |given, _| given })
+    let wait = (Timeout::Never, CancelToken::new());
+    Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: |given, _| given })
 }

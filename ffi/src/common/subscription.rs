@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
 
-use crate::common::args::{Handle, handle, limit, optional_handle, shared_getter};
+use crate::common::args::{Handle, handle, optional_handle, parse_timeout, shared_getter};
 use crate::common::entry_point::{OK, enter, shielded};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::{self, Events};
@@ -113,7 +113,7 @@ pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
 /// Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on
 /// this thread.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
 ///
 /// Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
 /// a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
@@ -129,8 +129,8 @@ pub extern "C" fn gocore_etcd_subscription_cancel_wait(
     let op = "subscription.cancel_wait";
     enter(op, err, || {
         let events = handle(op, "subscription", subscription)?;
-        let limit = limit(op, timeout_ms)?;
-        events.cancel_wait(op, limit).map(|()| OK)
+        let timeout = parse_timeout(op, timeout_ms)?;
+        events.cancel_wait(op, timeout).map(|()| OK)
     })
 }
 

@@ -8,10 +8,10 @@
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{CancelToken, Limit};
+use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, EtcdSource, Result, Source};
 
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::background::Background;
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
@@ -51,18 +51,18 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         work: impl FnOnce(EtcdSource) -> W,
     ) -> Result<Self> {
         let source = handle(op, "source", source)?;
-        let in_etcd = source.in_etcd(op, limit(op, timeout_ms)?)?;
+        let in_etcd = source.in_etcd(op, parse_timeout(op, timeout_ms)?)?;
         Ok(Self { background: source.background.clone(), key: in_etcd.name().to_owned(), work: work(in_etcd) })
     }
 
     fn wait(self, op: &'static str, writes: bool) -> Result<T> {
-        let result = self.background.wait(op, Limit::Never, self.work);
-        result.map_err(|error| if writes { mark_timed_out_write(error, Limit::Never, &self.key) } else { error })
+        let result = self.background.wait(op, Timeout::Never, self.work);
+        result.map_err(|error| if writes { mark_timed_out_write(error, Timeout::Never, &self.key) } else { error })
     }
 
     fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, Make<T, H>> {
         let Self { background: owner, key, work } = self;
-        Ready { owner, limits: (Limit::Never, CancelToken::new()), key, writes, work, make: |made, _| made.into() }
+        Ready { owner, wait: (Timeout::Never, CancelToken::new()), key, writes, work, make: |made, _| made.into() }
     }
 }
 

@@ -11,11 +11,11 @@
 //! when that client is closed. Without any client they run on threads of the library.
 
 pub mod callbacks;
-mod changer;
 pub mod flags;
 mod managed;
 mod settings;
 pub mod snapshot;
+mod update_callback;
 
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
@@ -25,10 +25,10 @@ use gocore_etcd_core::bridge::{ForkGuarded, Runtime, allow_signals, invalid};
 use gocore_etcd_core::config::engine::Engine;
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-pub(crate) use self::changer::{Changer, Done};
 use self::managed::Validator;
 pub(crate) use self::managed::{Managed, ManagerShared};
-use crate::common::args::{Handle, Input, handle, limit, optional_handle, shared_getter};
+pub(crate) use self::update_callback::{Done, UpdateCallback};
+use crate::common::args::{Handle, Input, handle, optional_handle, parse_timeout, shared_getter};
 use crate::common::background::{Background, Running};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, enter, shielded};
@@ -164,7 +164,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
 /// If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
 /// defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
 /// gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
-/// no limit for the whole call; each request has the request timeout of its source's client.
+/// no timeout for the whole call; each request has the request timeout of its source's client.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
 /// INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
@@ -179,7 +179,7 @@ pub extern "C" fn gocore_etcd_config_manager_read(
     let op = "config.read";
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
-        manager.managed.read(op, limit(op, timeout_ms)?)?;
+        manager.managed.read(op, parse_timeout(op, timeout_ms)?)?;
         Ok(OK)
     })
 }
@@ -210,7 +210,7 @@ pub extern "C" fn gocore_etcd_config_manager_write(
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
-        manager.managed.write(op, limit(op, timeout_ms)?, document)?;
+        manager.managed.write(op, parse_timeout(op, timeout_ms)?, document)?;
         Ok(OK)
     })
 }
@@ -271,7 +271,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        manager.managed.update(op, limit(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
+        manager.managed.update(op, parse_timeout(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
         Ok(OK)
     })
 }
@@ -321,7 +321,7 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch(
     let op = "config.watch";
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
-        manager.start_watch(op, limit(op, timeout_ms)?)?;
+        manager.start_watch(op, parse_timeout(op, timeout_ms)?)?;
         Ok(OK)
     })
 }
@@ -329,7 +329,7 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch(
 /// Ends the watch, and waits until a validator that runs for it has returned. Inside a callback it does not wait.
 /// Without a watch it does nothing.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
 /// DEADLINE_EXCEEDED if the validator still runs, but the watch has ended nevertheless. Since 0.2.
@@ -342,10 +342,10 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
     let op = "config.stop_watch";
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let Some(events) = manager.watching() else { return Ok(OK) };
         events.cancel();
-        match events.cancel_wait(op, limit) {
+        match events.cancel_wait(op, timeout) {
             // Inside a callback it would wait for itself.
             Err(error) if error.kind() == ErrorKind::WrongContext => Ok(OK),
             waited => waited.map(|()| OK),

@@ -14,13 +14,13 @@ pub mod change;
 use std::ffi::{CString, c_char};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed, invalid, unreadable};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, failed, invalid, unreadable};
 use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, flag, handle, input, limit, must_be_zero, optional_string, string};
+use crate::common::args::{Handle, Input, flag, handle, input, must_be_zero, optional_string, parse_timeout, string};
 use crate::common::background::Background;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -120,13 +120,13 @@ impl SourceShared {
 
     /// Loads the document, blocking the calling thread.
     fn load(&self, op: &'static str, timeout_ms: i64) -> Result<Document> {
-        let (source, limit) = self.with_limit(limit(op, timeout_ms)?);
-        self.background.wait(op, limit, async move { source.load().await })
+        let (source, timeout) = self.with_timeout(parse_timeout(op, timeout_ms)?);
+        self.background.wait(op, timeout, async move { source.load().await })
     }
 
     /// The source in etcd for one call, which enforces the timeout itself.
-    pub(crate) fn in_etcd(&self, op: &'static str, limit: Limit) -> Result<EtcdSource> {
-        match (&self.location, limit.for_request()) {
+    pub(crate) fn in_etcd(&self, op: &'static str, timeout: Timeout) -> Result<EtcdSource> {
+        match (&self.location, timeout.for_request()) {
             (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
             (Location::Etcd(source), None) => Ok(source.clone()),
             (Location::File(_), _) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
@@ -136,11 +136,11 @@ impl SourceShared {
 
     /// The source for one call, and the timeout for waiting. A source in etcd enforces the timeout itself, so that its
     /// error can report whether a write may have been applied.
-    pub(crate) fn with_limit(&self, limit: Limit) -> (Box<dyn Source>, Limit) {
-        match (&self.location, limit.for_request()) {
-            (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Limit::Never),
-            (Location::Etcd(_), None) => (self.source(), Limit::Never),
-            (Location::File(_) | Location::Custom(_), _) => (self.source(), limit),
+    pub(crate) fn with_timeout(&self, timeout: Timeout) -> (Box<dyn Source>, Timeout) {
+        match (&self.location, timeout.for_request()) {
+            (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Timeout::Never),
+            (Location::Etcd(_), None) => (self.source(), Timeout::Never),
+            (Location::File(_) | Location::Custom(_), _) => (self.source(), timeout),
         }
     }
 }
@@ -190,13 +190,14 @@ impl Save {
         source: &SourceShared,
         options: *const gocore_etcd_config_save_options,
         timeout_ms: i64,
-    ) -> Result<(Self, Limit)> {
-        let (SaveOptions { if_revision, message }, limit) = (SaveOptions::read(op, options)?, limit(op, timeout_ms)?);
-        let (source, limit): (Box<dyn Source>, _) = match message.is_empty() {
-            true => source.with_limit(limit),
-            false => (Box::new(source.in_etcd(op, limit)?.with_message(&message)), Limit::Never),
+    ) -> Result<(Self, Timeout)> {
+        let (SaveOptions { if_revision, message }, timeout) =
+            (SaveOptions::read(op, options)?, parse_timeout(op, timeout_ms)?);
+        let (source, timeout): (Box<dyn Source>, _) = match message.is_empty() {
+            true => source.with_timeout(timeout),
+            false => (Box::new(source.in_etcd(op, timeout)?.with_message(&message)), Timeout::Never),
         };
-        Ok((Self { source, if_revision }, limit))
+        Ok((Self { source, if_revision }, timeout))
     }
 
     /// The key for errors that name none.
@@ -224,7 +225,7 @@ fn history_options(op: &'static str, options: &gocore_etcd_config_source_options
         history = history.max_bytes(options.history_max_bytes.try_into().unwrap_or(0));
     }
     if !is_on && history != HistoryOptions::default() {
-        return Err(invalid(op, "options.history", "must be 1 if a limit of the history is set"));
+        return Err(invalid(op, "options.history", "must be 1 if a timeout of the history is set"));
     }
     Ok(is_on.then_some(history))
 }
@@ -299,7 +300,7 @@ pub extern "C" fn gocore_etcd_config_source_open_file(
 /// If etcd does not answer, a client with `lazy` and `cache_dir` returns the last known document. Save that one only
 /// with the option `if_revision`, or you overwrite what is newer in etcd.
 ///
-/// `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file. Cost: one request for
+/// `timeout_ms`: 0 is the client's request timeout for each request, and no timeout for a file. Cost: one request for
 /// every 1,000 values.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
@@ -352,7 +353,7 @@ pub extern "C" fn gocore_etcd_config_source_warnings(
 /// Replaces the whole document with `json`, in one revision: readers see either the old document or the new one.
 /// `*revision` (which may be NULL) is that revision; 0 for a file.
 ///
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request, and no timeout for a file.
 /// Cost: one request, and one or two more if another client has written in the meantime. If at most 100 values are
 /// stored, only those that differ are written.
 ///
@@ -375,10 +376,10 @@ pub extern "C" fn gocore_etcd_config_source_save(
         let out = Plain::new(revision);
         let source = handle(op, "source", source)?;
         let document = document(op, "json", json)?;
-        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
         let key = save.key();
-        let saved = source.background.wait(op, limit, save.of(document));
-        out.put(saved.map_err(|error| mark_timed_out_write(error, limit, &key))?);
+        let saved = source.background.wait(op, timeout, save.of(document));
+        out.put(saved.map_err(|error| mark_timed_out_write(error, timeout, &key))?);
         Ok(OK)
     })
 }
@@ -403,11 +404,11 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
     enter(op, err, || {
         let out = Plain::new(revision);
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
-        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, save_timeout) = Save::new(op, &source, options, timeout_ms)?;
         let document = other.load(op, timeout_ms)?;
         let key = save.key();
-        let saved = source.background.wait(op, save_limit, save.of(document));
-        out.put(saved.map_err(|error| mark_timed_out_write(error, save_limit, &key))?);
+        let saved = source.background.wait(op, save_timeout, save.of(document));
+        out.put(saved.map_err(|error| mark_timed_out_write(error, save_timeout, &key))?);
         Ok(OK)
     })
 }

@@ -18,10 +18,10 @@ use crate::descriptor::gocore_etcd_instance;
 /// Ownership: the caller frees a listing that a call or gocore_etcd_instance_listing_clone returned with
 /// gocore_etcd_instance_listing_free. A callback borrows the one that it receives. Threads: any number may read it at
 /// once.
-pub struct gocore_etcd_instance_listing(Arc<Found>);
+pub struct gocore_etcd_instance_listing(Arc<Content>);
 
 /// The content, shared by all clones.
-struct Found {
+struct Content {
     instances: Vec<gocore_etcd_instance>,
     revision: i64,
     /// The entries that could not be read, with their keys.
@@ -32,7 +32,7 @@ impl From<Instances> for gocore_etcd_instance_listing {
     fn from(Instances { instances, revision, problems }: Instances) -> Self {
         let problems = problems.into_iter().map(|problem| (problem.key.into(), problem.error.into()));
         let instances = instances.into_iter().map(Into::into).collect();
-        Self(Arc::new(Found { instances, revision, problems: problems.collect() }))
+        Self(Arc::new(Content { instances, revision, problems: problems.collect() }))
     }
 }
 

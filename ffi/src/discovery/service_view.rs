@@ -14,7 +14,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, getter, handle, input, limit, milliseconds, shared_getter, string};
+use crate::common::args::{Handle, Input, getter, handle, input, milliseconds, parse_timeout, shared_getter, string};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -165,7 +165,7 @@ pub extern "C" fn gocore_etcd_service_view_keeps_last(view: *const gocore_etcd_s
 /// Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the
 /// first read, even if there are none. While etcd is unavailable, it keeps waiting.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
@@ -181,11 +181,11 @@ pub extern "C" fn gocore_etcd_service_view_wait_synced(
     let op = "service_view.wait_synced";
     enter(op, err, || {
         let shared = handle(op, "view", view)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let cancel = cancel_token(op, cancel)?;
         let view = shared.view.clone();
         let synced = async move { view.wait_synced(min_instances).await };
-        wait(&shared.client.runtime(op)?, op, limit, cancel, synced)
+        wait(&shared.client.runtime(op)?, op, timeout, cancel, synced)
             .map_err(|error| or_key(error, key_of(&shared.view)))?;
         Ok(OK)
     })

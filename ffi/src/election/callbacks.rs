@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::current;
 use gocore_etcd_core::{Observation, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit, string};
+use crate::common::args::{handle, parse_timeout, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::callback::user_data::UserData;
@@ -74,9 +74,9 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
     begin("election.campaign_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
-        let limits = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = candidate.campaign(op, &client)?;
-        Ok(Ready { owner: client, limits, key: candidate.key, writes: false, work, make: gocore_etcd_leadership::new })
+        Ok(Ready { owner: client, wait, key: candidate.key, writes: false, work, make: gocore_etcd_leadership::new })
     })
 }
 
@@ -99,9 +99,9 @@ pub extern "C" fn gocore_etcd_leadership_resign_async(
 ) -> gocore_etcd_status {
     begin("leadership.resign_async", callback, (user_data, user_free), err, |op| {
         let leadership = handle(op, "leadership", leadership)?;
-        let (resigned, limit) = (leadership.held.clone(), limit(op, timeout_ms)?);
+        let (resigned, timeout) = (leadership.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.resign().await };
-        Ok(held::change_async(op, &leadership.client, leadership.held.key(), limit, work))
+        Ok(held::change_async(op, &leadership.client, leadership.held.key(), timeout, work))
     })
 }
 

@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, candidacy_states};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, limit, shared_getter};
+use crate::common::args::{Handle, getter, handle, parse_timeout, shared_getter};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -111,11 +111,11 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         let out = Out::new(op, "candidacy", candidacy)?;
         let client = handle(op, "client", client)?;
         let Candidate { key, identity, ttl, .. } = Candidate::read(op, key, identity, options)?;
-        let begun = client.client.candidacy(&key, &identity, ttl)?;
-        let full = begun.key().to_owned();
+        let started = client.client.candidacy(&key, &identity, ttl)?;
+        let full = started.key().to_owned();
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(full.as_str()).unwrap_or_default();
-        let news = candidacy_states(&begun);
+        let news = candidacy_states(&started);
         let mut state = CandidacyState::Waiting { place: None };
         let call = move |user_data, news: Result<CandidacyState>| {
             let Some(callback) = callback else { return };
@@ -129,7 +129,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         };
         subscribe(op, &client, news, user, call, |events| {
             events.make_urgent();
-            let shared = CandidacyShared { key: full, candidacy: begun, client: client.clone(), events };
+            let shared = CandidacyShared { key: full, candidacy: started, client: client.clone(), events };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
         })?;
         Ok(OK)
@@ -276,16 +276,16 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
 ) -> gocore_etcd_status {
     begin("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let (resigned, limit) = (candidacy.clone(), limit(op, timeout_ms)?);
+        let (resigned, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.candidacy.resign().await };
-        Ok(held::change_async(op, &candidacy.client, &candidacy.key, limit, work))
+        Ok(held::change_async(op, &candidacy.client, &candidacy.key, timeout, work))
     })
 }
 
 /// Ends the callbacks of a candidacy, but not the candidacy. Waits until a running callback has returned and
 /// `user_free` has run, which may happen on this thread.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`
 /// (the work of gocore_etcd_election_run is not a callback); blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a
@@ -300,8 +300,8 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
     let op = "candidacy.cancel_wait";
     enter(op, err, || {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let limit = limit(op, timeout_ms)?;
-        candidacy.events.cancel_wait(op, limit).map(|()| OK)
+        let timeout = parse_timeout(op, timeout_ms)?;
+        candidacy.events.cancel_wait(op, timeout).map(|()| OK)
     })
 }
 

@@ -16,10 +16,10 @@ use crate::common::out::{self, BorrowedString, Plain};
 ///
 /// Ownership: the caller frees a leader that a call or gocore_etcd_leader_clone returned with gocore_etcd_leader_free.
 /// A callback borrows the one that it receives. Threads: any number may read it at once.
-pub struct gocore_etcd_leader(Arc<Seen>);
+pub struct gocore_etcd_leader(Arc<Content>);
 
 /// The content, shared by all clones.
-struct Seen {
+struct Content {
     identity: BorrowedString,
     token: i64,
     revision: i64,
@@ -27,7 +27,7 @@ struct Seen {
 
 impl From<Leader> for gocore_etcd_leader {
     fn from(Leader { identity, token, revision, .. }: Leader) -> Self {
-        Self(Arc::new(Seen { identity: identity.into(), token, revision }))
+        Self(Arc::new(Content { identity: identity.into(), token, revision }))
     }
 }
 

@@ -6,7 +6,7 @@ use std::ffi::{CString, c_char, c_void};
 
 use gocore_etcd_core::bridge::or_key;
 
-use crate::common::args::{getter, handle, limit, string};
+use crate::common::args::{getter, handle, parse_timeout, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -90,8 +90,8 @@ pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_e
 /// Waits until this leadership is no longer held, because it was lost or resigned.
 ///
 /// Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
-/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
-/// no limit. `cancel` may be NULL.
+/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+/// no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
 /// blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
@@ -174,9 +174,9 @@ pub extern "C" fn gocore_etcd_leadership_leader(
     enter(op, err, || {
         let out = Out::new(op, "leader", leader)?;
         let leadership = handle(op, "leadership", leadership)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let asking = leadership.held.clone();
-        let found = leadership.client.wait(op, limit, async move { asking.leader().await });
+        let found = leadership.client.wait(op, timeout, async move { asking.leader().await });
         if let Some(found) = found.map_err(|error| or_key(error, leadership.held.key()))? {
             out.give(found.into());
         }

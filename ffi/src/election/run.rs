@@ -6,7 +6,7 @@ use std::ffi::{c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, Operation, RestartBackoff, invalid};
+use gocore_etcd_core::bridge::{Operation, RestartBackoff, Timeout, invalid};
 use gocore_etcd_core::{Candidacy, ErrorKind, Leadership, Result};
 
 use self::state::{RunState, Turn};
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_election_run(
         out.give(events.clone().into());
         let (cancelled, ended) = (events.cancelled().clone(), events.clone());
         let work = async move { run.until_done(first, &events).await };
-        Operation::start(&runtime, op, Limit::Never, cancelled, work, move |_: Result<()>| ended.cancel());
+        Operation::start(&runtime, op, Timeout::Never, cancelled, work, move |_: Result<()>| ended.cancel());
         Ok(OK)
     })
 }

@@ -7,10 +7,10 @@ use std::ffi::c_void;
 use std::future::ready as at_once;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, limit};
+use crate::common::args::{getter, handle, parse_timeout};
 use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -30,11 +30,11 @@ fn next_page(
     timeout_ms: i64,
 ) -> Result<Request<Option<gocore_etcd_kv_listing>>> {
     let next = getter(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
-    let limit = limit(op, timeout_ms)?;
+    let timeout = parse_timeout(op, timeout_ms)?;
     Ok(match next.map_err(|error| renamed(error, op))? {
         None => Box::pin(at_once(Ok(None))),
         Some(range) => {
-            let request = list_range(op, client, range, limit);
+            let request = list_range(op, client, range, timeout);
             Box::pin(async move { request.await.map(Some) })
         }
     })
@@ -62,7 +62,7 @@ pub extern "C" fn gocore_etcd_kv_next_page(
         let out = Out::new(op, "next", next)?;
         let client = handle(op, "client", client)?;
         let found = next_page(op, &client, page, timeout_ms)?;
-        if let Some(found) = client.wait(op, Limit::Never, found)? {
+        if let Some(found) = client.wait(op, Timeout::Never, found)? {
             out.give(found);
         }
         Ok(OK)

@@ -6,10 +6,10 @@ use std::ffi::c_void;
 use std::time::Duration;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Limit, check_key};
+use gocore_etcd_core::bridge::{Timeout, check_key};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{bytes, handle, limit};
+use crate::common::args::{bytes, handle, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -22,8 +22,8 @@ use crate::kv::callbacks::{gocore_etcd_kv_get_callback, gocore_etcd_kv_put_callb
 use crate::kv::entry::gocore_etcd_kv_entry;
 use crate::kv::{Put, gocore_etcd_put_options, request};
 
-fn put_if_absent(op: &'static str, client: &ClientShared, Put { key, value, lease, limit }: Put) -> Request<i64> {
-    request(op, client, limit, move |kv| async move { Ok(kv.put_if_absent(key, value, lease).await?.unwrap_or(0)) })
+fn put_if_absent(op: &'static str, client: &ClientShared, Put { key, value, lease, timeout }: Put) -> Request<i64> {
+    request(op, client, timeout, move |kv| async move { Ok(kv.put_if_absent(key, value, lease).await?.unwrap_or(0)) })
 }
 
 fn wait_for(
@@ -34,11 +34,11 @@ fn wait_for(
 ) -> Result<Request<gocore_etcd_kv_entry>> {
     let key = bytes(op, "key", key, key_len)?.to_vec();
     check_key(op, &key)?;
-    let timeout = match limit(op, timeout_ms)? {
-        Limit::After(timeout) => timeout,
-        Limit::Default | Limit::Never => Duration::MAX,
+    let timeout = match parse_timeout(op, timeout_ms)? {
+        Timeout::After(timeout) => timeout,
+        Timeout::Default | Timeout::Never => Duration::MAX,
     };
-    Ok(request(op, client, Limit::Default, move |kv| async move { Ok(kv.wait_for(key, timeout).await?.into()) }))
+    Ok(request(op, client, Timeout::Default, move |kv| async move { Ok(kv.wait_for(key, timeout).await?.into()) }))
 }
 
 /// Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent(
         let out = Plain::new(revision);
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
-        out.put(client.wait(op, Limit::Never, put_if_absent(op, &client, put))?);
+        out.put(client.wait(op, Timeout::Never, put_if_absent(op, &client, put))?);
         Ok(OK)
     })
 }
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
 /// Returns a key as soon as it exists: at once, or when a client writes it. `*entry` is the entry. It keeps waiting
 /// while etcd is unavailable.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL. Cost: one request and a watch.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL. Cost: one request and a watch.
 ///
 /// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED;
 /// CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
@@ -122,7 +122,7 @@ pub extern "C" fn gocore_etcd_kv_wait_for(
         let out = Out::new(op, "entry", entry)?;
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
-        out.give(wait(&client.runtime(op)?, op, Limit::Never, cancel_token(op, cancel)?, work)?);
+        out.give(wait(&client.runtime(op)?, op, Timeout::Never, cancel_token(op, cancel)?, work)?);
         Ok(OK)
     })
 }
@@ -150,6 +150,6 @@ pub extern "C" fn gocore_etcd_kv_wait_for_async(
     begin("kv.wait_for_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
-        Ok(Ready { limits: (Limit::Never, cancel_token(op, cancel)?), ..ready(op, client, work)? })
+        Ok(Ready { wait: (Timeout::Never, cancel_token(op, cancel)?), ..ready(op, client, work)? })
     })
 }

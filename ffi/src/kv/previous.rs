@@ -5,11 +5,11 @@
 use std::ffi::c_void;
 use std::ptr;
 
-use gocore_etcd_core::bridge::{Limit, checked_range};
+use gocore_etcd_core::bridge::{Timeout, checked_range};
 use gocore_etcd_core::{PutResult, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Callback, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -19,7 +19,7 @@ use crate::common::request::{Request, ready};
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::callbacks::gocore_etcd_kv_list_callback;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
-use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
 use crate::kv::{Put, gocore_etcd_put_options, request};
 
 /// Receives the result of gocore_etcd_kv_put_with_prev_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the
@@ -51,8 +51,8 @@ impl Callback<PutResult>
 }
 
 fn put(op: &'static str, client: &ClientShared, put: Put) -> Request<PutResult> {
-    let Put { key, value, lease, limit } = put;
-    request(op, client, limit, move |kv| async move { kv.put_with_prev(key, value, lease).await })
+    let Put { key, value, lease, timeout } = put;
+    request(op, client, timeout, move |kv| async move { kv.put_with_prev(key, value, lease).await })
 }
 
 fn delete(
@@ -62,9 +62,9 @@ fn delete(
     options: *const gocore_etcd_range_options,
     timeout_ms: i64,
 ) -> Result<Request<gocore_etcd_kv_listing>> {
-    let range = checked_range(op, range::read(op, key, key_len, options, Use::Delete)?)?;
-    let limit = limit(op, timeout_ms)?;
-    Ok(request(op, client, limit, |kv| async move { kv.delete_with_prev(range).await.map(Into::into) }))
+    let range = checked_range(op, range::read(op, key, key_len, options, RangeUsage::Delete)?)?;
+    let timeout = parse_timeout(op, timeout_ms)?;
+    Ok(request(op, client, timeout, |kv| async move { kv.delete_with_prev(range).await.map(Into::into) }))
 }
 
 /// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL)
@@ -92,7 +92,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
         let (out, prev) = (Plain::new(revision), Out::new(op, "prev_kv", prev_kv)?);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        let written = client.wait(op, Limit::Never, written)?;
+        let written = client.wait(op, Timeout::Never, written)?;
         out.put(written.revision);
         if let Some(kv) = written.prev_kv {
             prev.give(kv.into());
@@ -154,7 +154,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
         let out = Out::new(op, "deleted", deleted)?;
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        out.give(client.wait(op, Limit::Never, gone)?);
+        out.give(client.wait(op, Timeout::Never, gone)?);
         Ok(OK)
     })
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
 use gocore_etcd_core::{Publication, Result};
 
-use crate::common::args::{Handle, bytes, getter, handle, limit, shared_getter};
+use crate::common::args::{Handle, bytes, getter, handle, parse_timeout, shared_getter};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::listen;
 use crate::common::client_shared::ClientShared;
@@ -78,7 +78,7 @@ fn change(
     enter(op, err, || {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
         // Check the timeout first, so that an invalid one changes nothing.
-        limit(op, timeout_ms)?;
+        parse_timeout(op, timeout_ms)?;
         held::change(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
     })
 }
@@ -93,8 +93,8 @@ fn change_async(
 ) -> gocore_etcd_status {
     begin(op, callback, (user_data, user_free), err, |op| {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
-        let limit = limit(op, timeout_ms)?;
-        Ok(held::change_async(op, client, &String::from_utf8_lossy(held.key()), limit, change(op, held)?))
+        let timeout = parse_timeout(op, timeout_ms)?;
+        Ok(held::change_async(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
     })
 }
 

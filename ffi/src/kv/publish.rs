@@ -8,11 +8,11 @@
 use std::ffi::c_void;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, Limit, checked_publish};
+use gocore_etcd_core::bridge::{CancelToken, Timeout, checked_publish};
 use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, bytes, flag, handle, input, limit, milliseconds};
+use crate::common::args::{Input, bytes, flag, handle, input, milliseconds, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -58,7 +58,7 @@ fn publish(
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
         how = how.background(flag(op, "options.background", given.background)?);
     }
-    Ok(Box::pin(checked_publish(&timed(client, limit(op, timeout_ms)?), key, value, ttl, how)?))
+    Ok(Box::pin(checked_publish(&timed(client, parse_timeout(op, timeout_ms)?), key, value, ttl, how)?))
 }
 
 /// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or
@@ -89,7 +89,7 @@ pub extern "C" fn gocore_etcd_kv_publish(
         let out = Out::new(op, "publication", publication)?;
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
-        out.give(gocore_etcd_publication::new(client.wait(op, Limit::Never, work)?, client));
+        out.give(gocore_etcd_publication::new(client.wait(op, Timeout::Never, work)?, client));
         Ok(OK)
     })
 }
@@ -130,7 +130,7 @@ pub extern "C" fn gocore_etcd_kv_publish_async(
     begin("kv.publish_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
-        let (limits, make) = ((Limit::Never, CancelToken::new()), gocore_etcd_publication::new);
-        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make })
+        let (wait, make) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);
+        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make })
     })
 }

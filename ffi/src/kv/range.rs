@@ -83,7 +83,7 @@ unsafe impl Input for gocore_etcd_range_options {
 
 /// What a range is used for. Each use allows other options.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Use {
+pub(crate) enum RangeUsage {
     Read,
     Delete,
     Watch,
@@ -102,7 +102,7 @@ pub(crate) fn read(
     key: *const c_void,
     key_len: usize,
     options: *const gocore_etcd_range_options,
-    purpose: Use,
+    purpose: RangeUsage,
 ) -> Result<Range> {
     read_named(op, (bytes(op, "key", key, key_len)?, "options"), options, purpose)
 }
@@ -113,7 +113,7 @@ pub(crate) fn read_in_txn(
     key: *const c_void,
     key_len: usize,
     range: *const gocore_etcd_range_options,
-    purpose: Use,
+    purpose: RangeUsage,
 ) -> Result<Range> {
     read_named(op, (bytes(op, "txn.ops.key", key, key_len)?, "txn.ops.range"), range, purpose)
 }
@@ -137,7 +137,7 @@ fn read_named(
     op: &'static str,
     (key, name): (&[u8], &str),
     options: *const gocore_etcd_range_options,
-    purpose: Use,
+    purpose: RangeUsage,
 ) -> Result<Range> {
     #[derive(Clone, Copy)]
     enum Scope {
@@ -199,16 +199,16 @@ fn read_named(
         ("no_delete", flag(op, format_args!("{name}.no_delete"), given.no_delete)?),
     ];
     let (this, foreign) = match purpose {
-        Use::Read => ("reads", [("watching", &watches[..]), ("", &[])]),
-        Use::Delete => ("deletes", [("reading", &reads[..]), ("watching", &watches[..])]),
-        Use::Watch => ("watches", [("reading", &reads[..]), ("", &[])]),
+        RangeUsage::Read => ("reads", [("watching", &watches[..]), ("", &[])]),
+        RangeUsage::Delete => ("deletes", [("reading", &reads[..]), ("watching", &watches[..])]),
+        RangeUsage::Watch => ("watches", [("reading", &reads[..]), ("", &[])]),
     };
     for (other, options) in foreign {
         if let Some((field, _)) = options.iter().find(|(_, set)| *set) {
             return Err(refused(op, format_args!("{name}.{field}"), format!("is for {other}, and this {this}")));
         }
     }
-    if purpose != Use::Read {
+    if purpose != RangeUsage::Read {
         return Ok(range);
     }
     if serializable {

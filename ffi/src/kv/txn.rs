@@ -8,12 +8,12 @@ pub mod result;
 use std::ffi::{CString, c_char, c_void};
 use std::ptr;
 
-use gocore_etcd_core::bridge::{Limit, checked_txn, invalid};
+use gocore_etcd_core::bridge::{Timeout, checked_txn, invalid};
 use gocore_etcd_core::{Cmp, Compare, Guard, Op, Result, Txn};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, Input, array, bytes, choice, getter, handle, input, limit, must_be_zero, optional_handle,
+    Handle, Input, array, bytes, choice, getter, handle, input, must_be_zero, optional_handle, parse_timeout,
 };
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -21,7 +21,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::owned::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
-use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
 use crate::kv::request;
 use crate::kv::txn::result::gocore_etcd_txn_result;
 
@@ -163,7 +163,7 @@ pub extern "C" fn gocore_etcd_kv_txn(
         let out = Out::new(op, "result", result)?;
         let client = handle(op, "client", client)?;
         let done = commit(op, &client, txn, timeout_ms)?;
-        out.give(client.wait(op, Limit::Never, done)?);
+        out.give(client.wait(op, Timeout::Never, done)?);
         Ok(OK)
     })
 }
@@ -200,8 +200,8 @@ pub(crate) fn commit(
     txn: *const gocore_etcd_txn,
     timeout_ms: i64,
 ) -> Result<Request<gocore_etcd_txn_result>> {
-    let (limit, plan) = (limit(op, timeout_ms)?, checked_txn(op, plan(op, txn, 0)?)?);
-    Ok(request(op, client, limit, |kv| async move { kv.commit(plan).await.map(Into::into) }))
+    let (timeout, plan) = (parse_timeout(op, timeout_ms)?, checked_txn(op, plan(op, txn, 0)?)?);
+    Ok(request(op, client, timeout, |kv| async move { kv.commit(plan).await.map(Into::into) }))
 }
 
 /// Converts a C transaction to the core's `Txn`. `depth` is its nesting level.
@@ -271,8 +271,8 @@ fn operation(op: &'static str, given: &gocore_etcd_op, depth: usize) -> Result<O
             let value = bytes(op, "txn.ops.value", given.value, given.value_len)?;
             Ok(Op::put_under(key, value, given.lease))
         }
-        GOCORE_ETCD_OP_GET => range(Use::Read).map(Op::Get),
-        GOCORE_ETCD_OP_DELETE => range(Use::Delete).map(Op::Delete),
+        GOCORE_ETCD_OP_GET => range(RangeUsage::Read).map(Op::Get),
+        GOCORE_ETCD_OP_DELETE => range(RangeUsage::Delete).map(Op::Delete),
         GOCORE_ETCD_OP_TXN => plan(op, given.txn, depth + 1).map(Op::Txn),
         unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is not a valid value"))),
     }

@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, or_key};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, handle, limit, refused, shared_getter};
+use crate::common::args::{Handle, bytes, handle, parse_timeout, refused, shared_getter};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -21,7 +21,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, ceil_milliseconds};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
-use crate::kv::range::{self, Use, gocore_etcd_range_options};
+use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
 
 /// A local copy of a range of keys.
 ///
@@ -68,7 +68,7 @@ pub extern "C" fn gocore_etcd_kv_view_new(
     enter(op, err, || {
         let out = Out::new(op, "view", view)?;
         let client = handle(op, "client", client)?;
-        let range = range::read(op, key, key_len, options, Use::Watch)?;
+        let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
         if range::watch_options(op, options)? != WatchOptions::new() {
             return Err(refused(op, "options", "a view has no start_revision, prev_kv or other options of a watch"));
         }
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_kv_view_age(view: *const gocore_etcd_kv_view) -> i
 /// Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if
 /// there are none. While etcd is unavailable, it keeps waiting.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
@@ -155,9 +155,9 @@ pub extern "C" fn gocore_etcd_kv_view_wait_synced(
     let op = "kv_view.wait_synced";
     enter(op, err, || {
         let KvViewShared { view, key, client } = &*handle(op, "view", view)?;
-        let (view, limit, cancel) = (view.clone(), limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let (view, timeout, cancel) = (view.clone(), parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let synced = async move { view.wait_synced(min_keys).await };
-        wait(&client.runtime(op)?, op, limit, cancel, synced).map(|()| OK).map_err(|error| or_key(error, key))
+        wait(&client.runtime(op)?, op, timeout, cancel, synced).map(|()| OK).map_err(|error| or_key(error, key))
     })
 }
 

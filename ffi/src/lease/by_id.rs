@@ -10,11 +10,11 @@ use std::ffi::c_void;
 use std::ptr;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Limit, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
 use gocore_etcd_core::{LeaseInfo, Leases, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, getter, handle, input, limit, milliseconds, must_be_zero};
+use crate::common::args::{Input, flag, getter, handle, input, milliseconds, must_be_zero, parse_timeout};
 use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -69,7 +69,7 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     ask: impl FnOnce(Leases) -> F + Send + 'static,
 ) -> Result<Request<T>> {
     let leases = client.client.leases();
-    let leases = match limit(op, timeout_ms)?.for_request() {
+    let leases = match parse_timeout(op, timeout_ms)?.for_request() {
         Some(timeout) => leases.with_timeout(timeout),
         None => leases,
     };
@@ -147,7 +147,7 @@ pub extern "C" fn gocore_etcd_leases_grant(
         }
         let client = handle(op, "client", client)?;
         let granted = grant(op, &client, ttl_ms, timeout_ms)?;
-        out.put(client.wait(op, Limit::Never, granted)?);
+        out.put(client.wait(op, Timeout::Never, granted)?);
         Ok(OK)
     })
 }
@@ -171,7 +171,7 @@ pub extern "C" fn gocore_etcd_leases_renew(
         let out = Plain::new(ttl_ms);
         let client = handle(op, "client", client)?;
         let renewed = renew(op, &client, id, timeout_ms)?;
-        out.put(client.wait(op, Limit::Never, renewed)?);
+        out.put(client.wait(op, Timeout::Never, renewed)?);
         Ok(OK)
     })
 }
@@ -198,7 +198,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
         let out = Out::new(op, "info", info)?;
         let client = handle(op, "client", client)?;
         let found = time_to_live(op, &client, id, options, timeout_ms)?;
-        if let Some(found) = client.wait(op, Limit::Never, found)? {
+        if let Some(found) = client.wait(op, Timeout::Never, found)? {
             out.give(found);
         }
         Ok(OK)
@@ -223,7 +223,7 @@ pub extern "C" fn gocore_etcd_leases_revoke(
     enter(op, err, || {
         let client = handle(op, "client", client)?;
         let revoked = revoke(op, &client, id, timeout_ms)?;
-        client.wait(op, Limit::Never, revoked)?;
+        client.wait(op, Timeout::Never, revoked)?;
         Ok(OK)
     })
 }

@@ -8,7 +8,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::bridge::{CancelToken, failed};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::listen;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -51,11 +51,11 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
     begin("lease.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = lease::grant(op, &client, ttl_ms)?;
-        let limits = (limit(op, timeout_ms)?, CancelToken::new());
+        let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         if client.closing.is_cancelled() {
             return Err(failed(ErrorKind::Closed, op, "the client is closed"));
         }
-        Ok(Ready { owner: client, limits, key: String::new(), writes: false, work, make: gocore_etcd_lease::new })
+        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: gocore_etcd_lease::new })
     })
 }
 
@@ -78,8 +78,8 @@ pub extern "C" fn gocore_etcd_lease_release_async(
 ) -> gocore_etcd_status {
     begin("lease.release_async", callback, (user_data, user_free), err, |op| {
         let lease = handle(op, "lease", lease)?;
-        let (released, limit) = (lease.held.clone(), limit(op, timeout_ms)?);
-        Ok(held::change_async(op, &lease.client, "", limit, async move { released.release().await }))
+        let (released, timeout) = (lease.held.clone(), parse_timeout(op, timeout_ms)?);
+        Ok(held::change_async(op, &lease.client, "", timeout, async move { released.release().await }))
     })
 }
 

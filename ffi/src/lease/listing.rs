@@ -5,7 +5,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::bridge::Timeout;
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle};
@@ -58,7 +58,7 @@ pub extern "C" fn gocore_etcd_leases_list(
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = list(op, &client, timeout_ms)?;
-        out.give(client.wait(op, Limit::Never, work)?);
+        out.give(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
 }

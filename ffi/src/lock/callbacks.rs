@@ -5,7 +5,7 @@
 use std::ffi::{c_char, c_void};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::listen;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
@@ -53,9 +53,9 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
     begin("lock.acquire_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
-        let limits = (limit(op, timeout_ms)?, cancel_token(op, cancel)?);
+        let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = request.acquire(op, &client)?;
-        Ok(Ready { owner: client, limits, key: request.key, writes: false, work, make: gocore_etcd_lock::new })
+        Ok(Ready { owner: client, wait, key: request.key, writes: false, work, make: gocore_etcd_lock::new })
     })
 }
 
@@ -79,8 +79,8 @@ pub extern "C" fn gocore_etcd_lock_unlock_async(
 ) -> gocore_etcd_status {
     begin("lock.unlock_async", callback, (user_data, user_free), err, |op| {
         let lock = handle(op, "lock", lock)?;
-        let (released, limit) = (lock.held.clone(), limit(op, timeout_ms)?);
-        Ok(held::change_async(op, &lock.client, lock.held.key(), limit, async move { released.unlock().await }))
+        let (released, timeout) = (lock.held.clone(), parse_timeout(op, timeout_ms)?);
+        Ok(held::change_async(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
     })
 }
 

@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{CancelToken, checked_contenders, unix_millis};
 use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, limit, string};
+use crate::common::args::{getter, handle, parse_timeout, string};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -64,7 +64,7 @@ pub extern "C" fn gocore_etcd_contenders_list(
     enter(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
-        let (name, limit) = (string(op, "name", name)?, limit(op, timeout_ms)?);
+        let (name, limit) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
         out.give(client.wait(op, limit, checked_contenders(&client.client, name)?)?.into());
         Ok(OK)
     })
@@ -102,10 +102,10 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 ) -> gocore_etcd_status {
     begin("contenders.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, limits) = (string(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_contenders(&client.client, name)?;
         let make = |contenders, _| gocore_etcd_contender_listing::from(contenders);
-        Ok(Ready { owner: client, limits, key: name.to_owned(), writes: false, work, make })
+        Ok(Ready { owner: client, wait, key: name.to_owned(), writes: false, work, make })
     })
 }
 

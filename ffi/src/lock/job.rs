@@ -18,7 +18,7 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, Input, flag, getter, handle, input, limit, milliseconds, must_be_zero, optional_string, string,
+    Handle, Input, flag, getter, handle, input, milliseconds, must_be_zero, optional_string, parse_timeout, string,
 };
 use crate::common::callback::completion::{Callback, Ready, begin};
 use crate::common::client_shared::ClientShared;
@@ -115,9 +115,9 @@ pub extern "C" fn gocore_etcd_job_once(
     enter(op, err, || {
         let out = Out::new(op, "run", run)?;
         let client = handle(op, "client", client)?;
-        let (name, limit) = (string(op, "name", name)?, limit(op, timeout_ms)?);
+        let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
         let starting = checked_once(&client.client, name, read_options(op, options)?)?;
-        match client.wait(op, limit, starting).map_err(|error| mark_timed_out_write(error, limit, name))? {
+        match client.wait(op, timeout, starting).map_err(|error| mark_timed_out_write(error, timeout, name))? {
             Some(run) => out.give(gocore_etcd_run::new(run, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
         }
@@ -175,10 +175,10 @@ pub extern "C" fn gocore_etcd_job_once_async(
 ) -> gocore_etcd_status {
     begin("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, limits) = (string(op, "name", name)?, (limit(op, timeout_ms)?, CancelToken::new()));
+        let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
         let make = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
-        Ok(Ready { owner: client, limits, key: name.to_owned(), writes: true, work, make })
+        Ok(Ready { owner: client, wait, key: name.to_owned(), writes: true, work, make })
     })
 }
 
@@ -269,8 +269,8 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 ) -> gocore_etcd_status {
     begin("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
-        let (finishing, limit) = (finishing(op, &run.held, failure)?, limit(op, timeout_ms)?);
-        Ok(held::change_async(op, &run.client, run.held.key(), limit, finishing))
+        let (finishing, timeout) = (finishing(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
+        Ok(held::change_async(op, &run.client, run.held.key(), timeout, finishing))
     })
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
-use crate::common::args::{Handle, Input, getter, handle, input, limit, optional_string, shared_getter};
+use crate::common::args::{Handle, Input, getter, handle, input, optional_string, parse_timeout, shared_getter};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -216,7 +216,7 @@ fn pause(
     enter(op, err, || {
         let registration = handle(op, "registration", registration)?;
         // Check the timeout first, so that an invalid one changes nothing.
-        limit(op, timeout_ms)?;
+        parse_timeout(op, timeout_ms)?;
         let paused = start_pause(&registration.held, is_paused);
         held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
@@ -248,7 +248,7 @@ pub extern "C" fn gocore_etcd_registration_deregister(
 /// Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has
 /// returned and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
 /// `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
@@ -262,10 +262,10 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
     let op = "registration.cancel_wait";
     enter(op, err, || {
         handle(op, "registration", registration)?;
-        let limit = limit(op, timeout_ms)?;
+        let timeout = parse_timeout(op, timeout_ms)?;
         let mut events = None;
         getter(registration, (), |it| events = it.check.peek().as_ref().map(|check| check.0.clone()));
-        events.map_or(Ok(()), |events| events.cancel_wait(op, limit)).map(|()| OK)
+        events.map_or(Ok(()), |events| events.cancel_wait(op, timeout)).map(|()| OK)
     })
 }
 

@@ -42,19 +42,19 @@ enum Update {
 }
 
 struct Changed {
-    now: Now,
+    now: KeyState,
     /// The previous entry, if the watch requested it and etcd has not compacted it.
     before: Option<gocore_etcd_kv_entry>,
 }
 
 /// The state of a key after a change: its new entry, or the key that was deleted.
-enum Now {
+enum KeyState {
     Put(gocore_etcd_kv_entry),
     Deleted(Vec<u8>),
 }
 
 impl Changed {
-    fn new(now: Now, before: Option<KeyValue>) -> Self {
+    fn new(now: KeyState, before: Option<KeyValue>) -> Self {
         Self { now, before: before.map(Into::into) }
     }
 }
@@ -68,10 +68,10 @@ impl gocore_etcd_kv_update {
             }
             WatchUpdate::Changes { revision, changes, coalesced } => {
                 let changes = changes.into_iter().filter_map(|change| match change {
-                    Change::Put(kv) => Some(Changed::new(Now::Put(kv.into()), None)),
-                    Change::PutWithPrev { kv, prev_kv } => Some(Changed::new(Now::Put(kv.into()), prev_kv)),
-                    Change::Delete { key, .. } => Some(Changed::new(Now::Deleted(key), None)),
-                    Change::DeleteWithPrev { key, prev_kv, .. } => Some(Changed::new(Now::Deleted(key), prev_kv)),
+                    Change::Put(kv) => Some(Changed::new(KeyState::Put(kv.into()), None)),
+                    Change::PutWithPrev { kv, prev_kv } => Some(Changed::new(KeyState::Put(kv.into()), prev_kv)),
+                    Change::Delete { key, .. } => Some(Changed::new(KeyState::Deleted(key), None)),
+                    Change::DeleteWithPrev { key, prev_kv, .. } => Some(Changed::new(KeyState::Deleted(key), prev_kv)),
                     _ => None,
                 });
                 Update::Changes { revision, changes: changes.collect(), coalesced }
@@ -90,8 +90,8 @@ impl gocore_etcd_kv_update {
         match &*self.0 {
             Update::Snapshot { entries, .. } => entries.get(index),
             Update::Changes { changes, .. } => match &changes.get(index)?.now {
-                Now::Put(entry) => Some(entry),
-                Now::Deleted(_) => None,
+                KeyState::Put(entry) => Some(entry),
+                KeyState::Deleted(_) => None,
             },
             Update::Connected(_) | Update::Problem(_) => None,
         }
@@ -107,8 +107,8 @@ impl gocore_etcd_kv_update {
     fn deleted(&self, index: usize) -> Option<&[u8]> {
         match &*self.0 {
             Update::Changes { changes, .. } => match &changes.get(index)?.now {
-                Now::Deleted(key) => Some(key),
-                Now::Put(_) => None,
+                KeyState::Deleted(key) => Some(key),
+                KeyState::Put(_) => None,
             },
             Update::Snapshot { .. } | Update::Connected(_) | Update::Problem(_) => None,
         }
@@ -190,8 +190,8 @@ pub extern "C" fn gocore_etcd_kv_update_len(update: *const gocore_etcd_kv_update
 pub extern "C" fn gocore_etcd_kv_update_change(update: *const gocore_etcd_kv_update, index: usize) -> i32 {
     getter(update, 0, |update| match &*update.0 {
         Update::Changes { changes, .. } => match changes.get(index).map(|change| &change.now) {
-            Some(Now::Put(_)) => GOCORE_ETCD_CHANGE_PUT,
-            Some(Now::Deleted(_)) => GOCORE_ETCD_CHANGE_DELETE,
+            Some(KeyState::Put(_)) => GOCORE_ETCD_CHANGE_PUT,
+            Some(KeyState::Deleted(_)) => GOCORE_ETCD_CHANGE_DELETE,
             None => 0,
         },
         Update::Snapshot { .. } | Update::Connected(_) | Update::Problem(_) => 0,

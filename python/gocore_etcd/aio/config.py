@@ -50,13 +50,13 @@ class Manager(ManagerBase[T]):
     """
 
     async def read(self, *, timeout: Timeout = DEFAULT) -> T:
-        """Read the settings, put them in force and return them, as :meth:`gocore_etcd.config.Manager.read`."""
+        """Read the settings, activate them and return them, as :meth:`gocore_etcd.config.Manager.read`."""
         return await self._run(self._read_steps(timeout))
 
     async def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
-        """Store settings and put them in force, as :meth:`gocore_etcd.config.Manager.write`.
+        """Store settings and activate them, as :meth:`gocore_etcd.config.Manager.write`.
 
-        If cancelled, the settings may or may not be stored; they are not in force.
+        If cancelled, the settings may or may not be stored; they are not active.
         """
         await self._run(self._write_steps(settings, timeout))
 

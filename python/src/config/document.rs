@@ -65,9 +65,9 @@ impl Document {
         dict(py, &self.0)
     }
 
-    /// The values together with how they were written, as `gocore_etcd._internal.config.written` has them.
-    fn _written(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        values::written_map(py, &self.0.written())
+    /// The values together with how they were written, as `gocore_etcd._internal.config.raw_value` has them.
+    fn _raw(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+        values::raw_map(py, &self.0.raw())
     }
 
     fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {

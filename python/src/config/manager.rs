@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use gocore_etcd_core::Error;
 use gocore_etcd_core::bridge::{ForkGuarded, Runtime};
 use gocore_etcd_core::config::FlagOptions;
-use gocore_etcd_core::config::engine::{Engine, Flag, Given};
+use gocore_etcd_core::config::engine::{Engine, Flag, Snapshot};
 use pyo3::prelude::*;
 use tokio::sync::broadcast;
 
@@ -51,7 +51,7 @@ impl Shared {
 
 #[pymethods]
 impl ConfigManager {
-    /// Reads and sends nothing. `defaults` is in force until a configuration is accepted.
+    /// Reads and sends nothing. `defaults` is active until a configuration is accepted.
     #[new]
     fn new(py: Python<'_>, setup: SetupArgument<'_>, defaults: Py<PyAny>) -> PyResult<Self> {
         let op = "config.manager";
@@ -64,29 +64,29 @@ impl ConfigManager {
         })
     }
 
-    /// The configuration in force. This takes no lock, so it also works in a forked child, which sees the parent's last
+    /// The active configuration. This takes no lock, so it also works in a forked child, which sees the parent's last
     /// value.
     fn get(&self, py: Python<'_>) -> Py<PyAny> {
         self.0.peek().engine.get().clone_ref(py)
     }
 
-    /// Why the configuration in force may not be the newest, as an exception; None if nothing is known to be wrong.
+    /// Why the active configuration may not be the newest, as an exception; None if nothing is known to be wrong.
     fn last_error(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
         let op = "config.last_error";
         let error = enter(py, op, || Ok(self.0.get(op)?.engine.last_error()))?;
         error.map(|error| exception(py, &error)).transpose()
     }
 
-    /// For how many seconds there may have been a newer configuration than the one in force; None before the first read.
+    /// For how many seconds there may have been a newer configuration than the active one; None before the first read.
     fn age(&self, py: Python<'_>) -> PyResult<Option<f64>> {
         let op = "config.age";
         enter(py, op, || Ok(self.0.get(op)?.engine.age().map(|age| age.as_secs_f64())))
     }
 
-    /// The configuration in force, as the start of a change.
-    fn given(&self, py: Python<'_>) -> PyResult<ConfigGiven> {
+    /// The active configuration, as the start of a change.
+    fn snapshot(&self, py: Python<'_>) -> PyResult<ConfigSnapshot> {
         let op = "config.write";
-        enter(py, op, || Ok(ConfigGiven(Arc::new(self.0.get(op)?.engine.given()))))
+        enter(py, op, || Ok(ConfigSnapshot(Arc::new(self.0.get(op)?.engine.snapshot()))))
     }
 
     /// The command-line flags. The arguments describe some paths, and name those of secrets.
@@ -126,7 +126,7 @@ impl ConfigManager {
         }
     }
 
-    /// Puts the defaults in force again and ends watches and listeners.
+    /// Activates the defaults again and ends watches and listeners.
     fn reset(&self, py: Python<'_>) -> PyResult<()> {
         let op = "config.reset";
         enter(py, op, || {
@@ -157,12 +157,12 @@ impl ConfigFlag {
     }
 }
 
-/// A configuration that was in force when a program began to change it.
+/// A configuration that was active when a program began to change it.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct ConfigGiven(Arc<Given<Value>>);
+pub(crate) struct ConfigSnapshot(Arc<Snapshot<Value>>);
 
 #[pymethods]
-impl ConfigGiven {
+impl ConfigSnapshot {
     /// The settings object.
     #[getter]
     fn value(&self, py: Python<'_>) -> Py<PyAny> {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Limit, Runtime, failed};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, failed};
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
 use gocore_etcd_core::{
@@ -24,19 +24,19 @@ use crate::shared::operation::Operation;
 pub(crate) struct ConfigSource(ForkGuarded<Inner>);
 
 struct Inner {
-    place: Place,
+    location: Location,
     runtime: Runtime,
 }
 
 /// Where the document is stored.
 #[derive(Clone)]
-enum Place {
+enum Location {
     Etcd(EtcdSource),
     File(FileSource),
     Custom(CustomSource),
 }
 
-impl Place {
+impl Location {
     fn source(&self) -> &dyn Source {
         match self {
             Self::Etcd(source) => source,
@@ -56,11 +56,11 @@ impl Place {
     /// Applies the timeout to each request of the source. Returns the timeout that remains for the operation as a
     /// whole. A source in etcd needs none: its request times out itself, and then reports whether it may have been
     /// applied.
-    fn within(&self, limit: Limit) -> (Self, Limit) {
-        match (self.clone(), limit.for_request()) {
-            (Self::Etcd(source), Some(timeout)) => (Self::Etcd(source.with_timeout(timeout)), Limit::Never),
-            (Self::Etcd(source), None) => (Self::Etcd(source), Limit::Never),
-            (file, _) => (file, limit),
+    fn within(&self, timeout: Timeout) -> (Self, Timeout) {
+        match (self.clone(), timeout.for_request()) {
+            (Self::Etcd(source), Some(timeout)) => (Self::Etcd(source.with_timeout(timeout)), Timeout::Never),
+            (Self::Etcd(source), None) => (Self::Etcd(source), Timeout::Never),
+            (file, _) => (file, timeout),
         }
     }
 }
@@ -69,14 +69,14 @@ impl Place {
 impl ConfigSource {
     /// The key prefix of the document in etcd, or the path of its file.
     #[getter]
-    fn place(&self) -> &str {
-        self.0.peek().place.source().name()
+    fn location(&self) -> &str {
+        self.0.peek().location.source().name()
     }
 
     /// Starts listing the recorded versions; the result is a list of tuples with the fields of `ConfigVersion`.
     fn history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.history";
-        let list = |place: Place| async move { place.in_etcd(op)?.history().await };
+        let list = |location: Location| async move { location.in_etcd(op)?.history().await };
         let fields =
             |ConfigVersion { version, revision, time, user, host, action, message, by_others, size, .. }| {
                 let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -90,7 +90,7 @@ impl ConfigSource {
     /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
     fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
-        let load = |place: Place| async move { place.in_etcd(op)?.load_version(version).await };
+        let load = |location: Location| async move { location.in_etcd(op)?.load_version(version).await };
         enter(py, op, || self.begin(Call::read(op, timeout_ns), load, document))
     }
 
@@ -104,8 +104,8 @@ impl ConfigSource {
         message: String,
     ) -> PyResult<Operation> {
         let op = "config.rollback";
-        let save = |place: Place| async move {
-            let source = place.in_etcd(op)?.with_message(&message);
+        let save = |location: Location| async move {
+            let source = location.in_etcd(op)?.with_message(&message);
             match if_revision {
                 Some(revision) => source.rollback_if(version, revision).await,
                 None => source.rollback(version).await,
@@ -117,14 +117,14 @@ impl ConfigSource {
     /// Starts deleting all recorded versions; the result is None.
     fn forget_history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.forget_history";
-        let forget = |place: Place| async move { place.in_etcd(op)?.forget_history().await };
+        let forget = |location: Location| async move { location.in_etcd(op)?.forget_history().await };
         enter(py, op, || self.begin(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
     }
 }
 
 impl ConfigSource {
     pub(crate) fn custom(source: CustomSource, runtime: Runtime) -> Self {
-        Self(ForkGuarded::new(Inner { place: Place::Custom(source), runtime }))
+        Self(ForkGuarded::new(Inner { location: Location::Custom(source), runtime }))
     }
 
     /// The source, for a manager.
@@ -132,26 +132,26 @@ impl ConfigSource {
     /// # Errors
     /// WrongContext in a forked child.
     pub(crate) fn source(&self, op: &'static str) -> Result<Arc<dyn Source>> {
-        Ok(match self.0.get(op)?.place.clone() {
-            Place::Etcd(source) => Arc::new(source),
-            Place::File(source) => Arc::new(source),
-            Place::Custom(source) => Arc::new(source),
+        Ok(match self.0.get(op)?.location.clone() {
+            Location::Etcd(source) => Arc::new(source),
+            Location::File(source) => Arc::new(source),
+            Location::Custom(source) => Arc::new(source),
         })
     }
 
     fn begin<T, F>(
         &self,
         call: Call<'_>,
-        work: impl FnOnce(Place) -> F,
+        work: impl FnOnce(Location) -> F,
         convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
     ) -> Result<Operation>
     where
         T: Send + 'static,
         F: Future<Output = Result<T>> + Send + 'static,
     {
-        let Inner { place, runtime } = self.0.get(call.op)?;
-        let (within, limit) = place.within(call.limit);
-        let call = Call { key: place.source().name().as_bytes(), limit, ..call };
+        let Inner { location, runtime } = self.0.get(call.op)?;
+        let (within, timeout) = location.within(call.timeout);
+        let call = Call { key: location.source().name().as_bytes(), timeout, ..call };
         Ok(Operation::prepare(runtime, call, work(within), convert))
     }
 }
@@ -176,8 +176,8 @@ pub(crate) fn config_source(
             let options = versions.map_or(options, |max| options.max_versions(max));
             source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
         }
-        let (place, _) = Place::Etcd(source).within(timeout_of(timeout_ns));
-        Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: connection.runtime.clone() })))
+        let (location, _) = Location::Etcd(source).within(timeout_of(timeout_ns));
+        Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: connection.runtime.clone() })))
     })
 }
 
@@ -186,8 +186,8 @@ pub(crate) fn config_source(
 pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult<ConfigSource> {
     let op = "config.file";
     enter(py, op, || {
-        let place = Place::File(FileSource::new(path, name)?);
-        Ok(ConfigSource(ForkGuarded::new(Inner { place, runtime: Runtime::shared(op)? })))
+        let location = Location::File(FileSource::new(path, name)?);
+        Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: Runtime::shared(op)? })))
     })
 }
 
@@ -196,7 +196,7 @@ pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult
 pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "config.load";
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || source.begin(call, |place| async move { place.source().load().await }, document))
+    enter(py, op, || source.begin(call, |location| async move { location.source().load().await }, document))
 }
 
 /// Starts replacing the document, with `if_revision` only if it still has that revision; the result is the new
@@ -213,11 +213,12 @@ pub(crate) fn config_save(
     let op = "config.save";
     let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
-    let save = |place: Place| async move {
-        let place = if message.is_empty() { place } else { Place::Etcd(place.in_etcd(op)?.with_message(&message)) };
+    let save = |location: Location| async move {
+        let location =
+            if message.is_empty() { location } else { Location::Etcd(location.in_etcd(op)?.with_message(&message)) };
         match if_revision {
-            Some(revision) => place.source().save_if(&document, revision).await,
-            None => place.source().save(&document).await,
+            Some(revision) => location.source().save_if(&document, revision).await,
+            None => location.source().save(&document).await,
         }
     };
     enter(py, op, || source.begin(call, save, |py, revision| revision.into_py_any(py)))
@@ -228,8 +229,8 @@ pub(crate) fn config_save(
 pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<EventStream> {
     let op = "config.watch";
     enter(py, op, || {
-        let Inner { place, runtime } = source.0.get(op)?;
-        let watch = place.source().watch()?;
+        let Inner { location, runtime } = source.0.get(op)?;
+        let watch = location.source().watch()?;
         Ok(EventStream::new(runtime, op, until_closed!(watch), change))
     })
 }

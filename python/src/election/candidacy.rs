@@ -68,9 +68,9 @@ pub(crate) fn election_candidacy(
     let op = "election.candidacy";
     enter(py, op, || {
         let connection = client.connection(op)?.clone();
-        let begun = connection.client.candidacy(key, identity, Duration::from_nanos(ttl))?;
-        let key = begun.key().to_owned();
-        Ok(Candidacy(Releasable::new(connection, key, Arc::new(begun))))
+        let started = connection.client.candidacy(key, identity, Duration::from_nanos(ttl))?;
+        let key = started.key().to_owned();
+        Ok(Candidacy(Releasable::new(connection, key, Arc::new(started))))
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::Limit;
+use gocore_etcd_core::bridge::Timeout;
 use gocore_etcd_core::{Client as CoreClient, Leases, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -24,8 +24,8 @@ where
     T: Send + 'static,
     F: Future<Output = Result<T>> + Send + 'static,
 {
-    let timeout = call.limit.for_request();
-    let call = Call { limit: Limit::Never, ..call };
+    let timeout = call.timeout.for_request();
+    let call = Call { timeout: Timeout::Never, ..call };
     let request = |client: CoreClient| {
         let leases = client.leases();
         Box::pin(request(match timeout {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Limit, guarded, panic_for_a_test};
+use gocore_etcd_core::bridge::{Timeout, guarded, panic_for_a_test};
 use pyo3::prelude::*;
 
 use crate::shared::error::raise;
@@ -17,12 +17,12 @@ pub(crate) struct Call<'a> {
     /// Whether the operation writes. If it is cancelled or times out, the error then says that the write may have been
     /// applied.
     pub(crate) writes: bool,
-    pub(crate) limit: Limit,
+    pub(crate) timeout: Timeout,
 }
 
 impl<'a> Call<'a> {
     pub(crate) fn read(op: &'static str, timeout_ns: Option<i64>) -> Self {
-        Self { op, key: b"", writes: false, limit: timeout_of(timeout_ns) }
+        Self { op, key: b"", writes: false, timeout: timeout_of(timeout_ns) }
     }
 
     pub(crate) fn write(op: &'static str, timeout_ns: Option<i64>) -> Self {
@@ -38,11 +38,11 @@ impl<'a> Call<'a> {
 pub(crate) const DEFAULT_TIMEOUT: Option<i64> = Some(-1);
 
 /// Converts a timeout in nanoseconds. None means no timeout, a negative number the default of the call.
-pub(crate) fn timeout_of(nanos: Option<i64>) -> Limit {
+pub(crate) fn timeout_of(nanos: Option<i64>) -> Timeout {
     match nanos.map(u64::try_from) {
-        None => Limit::Never,
-        Some(Ok(nanos)) => Limit::After(Duration::from_nanos(nanos)),
-        Some(Err(_)) => Limit::Default,
+        None => Timeout::Never,
+        Some(Ok(nanos)) => Timeout::After(Duration::from_nanos(nanos)),
+        Some(Err(_)) => Timeout::Default,
     }
 }
 

@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 
 use crate::shared::answer::{Answer, Waiters};
 use crate::shared::call::enter;
-use crate::shared::interpreter_gate::{InterpreterGate, away};
+use crate::shared::interpreter_gate::{InterpreterGate, without_gil};
 use crate::shared::operation::Operation;
 
 /// The answers for this process. A forked child must create a new queue.
@@ -45,7 +45,7 @@ impl Queue {
             drop(answer);
             pending.abandon();
         };
-        Ok(away(py, &self.gate, || waiting.wait(timeout), left))
+        Ok(without_gil(py, &self.gate, || waiting.wait(timeout), left))
     }
 
     /// Starts an operation if it has not started, and sends its answer to the waiter with this number.

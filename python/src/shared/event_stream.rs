@@ -15,7 +15,7 @@ use crate::shared::answer::Convert;
 use crate::shared::call::{Call, enter};
 use crate::shared::dispatcher_queue::Queue;
 use crate::shared::error::Failure;
-use crate::shared::interpreter_gate::away;
+use crate::shared::interpreter_gate::without_gil;
 use crate::shared::operation::Operation;
 
 /// Turns a source with a `next` method into a stream. It continues after errors, except Closed, which ends it.
@@ -111,7 +111,7 @@ impl EventStream {
     /// `abandon_waiters`, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
         let events = enter(py, self.0.peek().op, || self.inner()?.events())?;
-        Ok(away(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
+        Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
     }
 
     /// Whether changes come at once: of an observation that is open. Never waits.

@@ -14,7 +14,7 @@ use pyo3::Python;
 /// returns: it passes the result to `left` and blocks the thread forever.
 ///
 /// `wait` must not use Python objects, because the interpreter may be gone.
-pub(crate) fn away<T: Send>(
+pub(crate) fn without_gil<T: Send>(
     py: Python<'_>,
     gate: &Arc<InterpreterGate>,
     wait: impl FnOnce() -> T + Send,

@@ -54,7 +54,7 @@ impl Operation {
         work: impl Future<Output = Result<T>> + Send + 'static,
         convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
     ) -> Self {
-        let Call { op, key, writes, limit } = call;
+        let Call { op, key, writes, timeout } = call;
         let (pending, key) = (Arc::new(PendingAnswer::default()), key.to_vec());
         let arrives = pending.clone();
         let complete = move |result: Result<T>| {
@@ -63,7 +63,7 @@ impl Operation {
                 Err(error) => Err(with_key(error, &key)),
             }));
         };
-        let (operation, work) = bridge::Operation::prepare(op, writes, limit, CancelToken::new(), work, complete);
+        let (operation, work) = bridge::Operation::prepare(op, writes, timeout, CancelToken::new(), work, complete);
         let not_started = Mutex::new(Some((runtime.clone(), work)));
         Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), goes_on: false }
     }

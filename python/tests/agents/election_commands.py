@@ -57,12 +57,12 @@ class Elections:
         is earlier than the belief, and never later. After it has stopped believing, it continues to write for a while,
         because etcd must refuse these writes.
         """
-        token, identity, begun = leadership.token, leadership.identity, now()
+        token, identity, started = leadership.token, leadership.identity, now()
         if not leadership.is_leader():
             return
-        emit("leading", identity=identity, token=token, at_ns=begun)
+        emit("leading", identity=identity, token=token, at_ns=started)
         writing = proclaiming = None
-        until, turn, late = begun, 0, 0
+        until, turn, late = started, 0, 0
         while late < 100:
             moment = now()
             if late == 0 and leadership.is_leader():
@@ -70,7 +70,7 @@ class Elections:
             else:
                 late += 1
             if turn % 20 == 0 or late == 1:
-                emit("believes", token=token, from_ns=begun, until_ns=until)
+                emit("believes", token=token, from_ns=started, until_ns=until)
                 if writing is None or writing.done():
                     put = Op.put(journal, b"%d" % token)
                     writing = self._begin(lambda put=put: self.client.kv.txn(then=[put], guard=leadership))

@@ -1,4 +1,4 @@
-"""Settings that the configuration manager refuses: those in force stay."""
+"""Settings that the configuration manager refuses: the active ones stay."""
 
 import asyncio
 import dataclasses

@@ -8,7 +8,7 @@ import pytest
 from gocore_etcd import AGAIN, ClosedError, aio
 
 TTL = 10
-SOON = 60
+WAIT_TIMEOUT = 60
 
 
 def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
@@ -39,7 +39,7 @@ def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
                 running -= 1
             return ending if ending in {"done", "returns a value"} else None
 
-        assert await asyncio.wait_for(work(), SOON) == "done"
+        assert await asyncio.wait_for(work(), WAIT_TIMEOUT) == "done"
         assert tokens == sorted(set(tokens))
         assert len(tokens) == 5
 
@@ -147,7 +147,7 @@ def test_closing_the_client_cancels_the_work(endpoint, prefix):
         await working.wait()
         await client.close()
         with pytest.raises(ClosedError):
-            await asyncio.wait_for(running, SOON)
+            await asyncio.wait_for(running, WAIT_TIMEOUT)
         assert cancelled.is_set()
 
     asyncio.run(scenario())
@@ -172,7 +172,7 @@ def test_a_run_that_cannot_resign_can_be_cancelled(proxied, prefix):
             assert not running.done()
             running.cancel()
             with pytest.raises(asyncio.CancelledError):
-                await asyncio.wait_for(running, SOON)
+                await asyncio.wait_for(running, WAIT_TIMEOUT)
             proxy.release()
 
     asyncio.run(scenario())

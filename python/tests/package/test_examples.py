@@ -42,7 +42,7 @@ class Example:
         assert self.process.wait(60) == 0, stderr
         # In development mode, asyncio reports every step of more than 100 ms. That only depends on the machine. The log
         # also reports the invalid configuration that the test writes.
-        known = ("Executing <", "gocore_etcd: the configuration in force stays ")
+        known = ("Executing <", "gocore_etcd: the active configuration stays ")
         assert [line for line in stderr if not line.startswith(known)] == []
         return lines
 

@@ -11,7 +11,7 @@ from gocore_etcd import PermissionDeniedError, aio
 from gocore_etcd._internal.shared import call_async, dispatch
 from support.helpers import enable_auth, requests, steps
 
-SOON = 60
+WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
 MANY = 33
 """The number of gets that start in one turn of the loop: the first is sent at once, the others share a request."""
@@ -130,8 +130,8 @@ def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, 
             lambda code: code.co_name == where and code.co_filename == call_async.__file__,
         )
         # All gets in flight, and a new one, must still be answered.
-        loop.run_until_complete(asyncio.wait_for(all_of_them, SOON))
-        loop.run_until_complete(asyncio.wait_for(client.kv.get("/none"), SOON))
+        loop.run_until_complete(asyncio.wait_for(all_of_them, WAIT_TIMEOUT))
+        loop.run_until_complete(asyncio.wait_for(client.kv.get("/none"), WAIT_TIMEOUT))
         # If the interrupt came within a task, that task has raised it.
         failed = [error for each in gets if (error := each.exception()) is not None]
         assert failed in ([], [interrupt])
@@ -158,7 +158,7 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     if has_come:
         held.unlock()
         mailbox = dispatch._state.mailboxes[id(loop)]()
-        assert select.select([mailbox._inbox.fileno()], [], [], SOON)[0], "the lock is here"
+        assert select.select([mailbox._inbox.fileno()], [], [], WAIT_TIMEOUT)[0], "the lock is here"
     loop.close()
     if not has_come:
         held.unlock()
@@ -176,7 +176,7 @@ def test_program_exit_leaves_no_readable_inbox(endpoint, loop):
     # A single turn of the loop, which sends the request. In a second one the answer could already be delivered.
     loop.call_soon(loop.stop)
     loop.run_forever()
-    readable, _, _ = select.select([mailbox._inbox.fileno()], [], [], SOON)
+    readable, _, _ = select.select([mailbox._inbox.fileno()], [], [], WAIT_TIMEOUT)
     assert readable, "the answer is here"
     mailbox.close()
     assert select.select(readable, [], [], 0)[0] == []

@@ -14,7 +14,7 @@ from gocore_etcd._internal.shared import threads
 from support.helpers import ALL
 
 MOMENTS = 30 if ALL else 12
-SOON = 10.0
+WAIT_TIMEOUT = 10.0
 """How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
 
 
@@ -51,7 +51,7 @@ def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(client, other, contend
             # This must happen although `kept` refers to the traceback, and so to the frame that waited.
             until(lambda: len(contenders("k")) == len(candidates("k")) == 1)
             del kept
-    assert min(latencies) < SOON
+    assert min(latencies) < WAIT_TIMEOUT
     assert client.kv.get("/none") is None
 
 
@@ -144,6 +144,6 @@ def test_a_wait_notices_a_signal_that_another_thread_has_received(client, other,
         with pytest.raises(KeyboardInterrupt):
             sender.start()
             started = time.monotonic()
-            client.lock("k", timeout=3 * SOON)
-        assert time.monotonic() - started < 3 * SOON, "it was noticed only at the timeout"
+            client.lock("k", timeout=3 * WAIT_TIMEOUT)
+        assert time.monotonic() - started < 3 * WAIT_TIMEOUT, "it was noticed only at the timeout"
         sender.join()

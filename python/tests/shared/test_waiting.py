@@ -15,7 +15,7 @@ from gocore_etcd._internal.shared import call as _call
 from gocore_etcd._internal.shared import dispatch, held
 from support.helpers import ALL, steps
 
-SOON = 60
+WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
 OURS = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, held)}
 TTL = 30 * 10**9
@@ -78,7 +78,7 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
     # On a thread, because a lost answer would block forever.
     thread = threading.Thread(target=call, daemon=True)
     thread.start()
-    thread.join(2 * SOON)
+    thread.join(2 * WAIT_TIMEOUT)
     assert seen == [b"v"] * (51 + HAND_OVERS)
     assert dispatch._state.waiting == waiting
     assert 0 < len(handed_over) < HAND_OVERS, "some were handed over, and others were not"
@@ -88,9 +88,9 @@ def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, mo
     monkeypatch.setitem(sys.modules, "asyncio.events", types.ModuleType("asyncio.events"))
     received = queue.SimpleQueue()
     with client.observe("k", received.put):
-        assert received.get(timeout=SOON) is None
+        assert received.get(timeout=WAIT_TIMEOUT) is None
         with client.campaign("k", "me"):
-            assert received.get(timeout=SOON).identity == "me"
+            assert received.get(timeout=WAIT_TIMEOUT).identity == "me"
 
 
 def started(start):
@@ -109,7 +109,7 @@ def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, cont
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")
     dispatch.process().post(operation, waiter)
-    assert waiter._done.wait(SOON)
+    assert waiter._done.wait(WAIT_TIMEOUT)
     assert isinstance(waiter.answer.take(), _native.Lock)
 
 
@@ -151,6 +151,6 @@ def test_a_late_answer_reaches_the_waiter(proxied):
     # On a thread, because a lost answer would block forever.
     thread = threading.Thread(target=lambda: seen.append(slow.kv.get("/none")), daemon=True)
     thread.start()
-    thread.join(SOON)
+    thread.join(WAIT_TIMEOUT)
     timer.join()
     assert seen == [None]

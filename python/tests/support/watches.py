@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from gocore_etcd import Connected, Op
 
-SOON = 60
+WAIT_TIMEOUT = 60
 
 
 def updates(watch):
@@ -14,13 +14,13 @@ def updates(watch):
 
 
 def until_connected(watch, connected=True, take=lambda _: None):
-    while (update := watch.next(timeout=SOON)) != Connected(connected):
+    while (update := watch.next(timeout=WAIT_TIMEOUT)) != Connected(connected):
         take(update)
 
 
 def received_by(handler):
     """Yield what a handler has put into this queue, without the updates about the connection."""
-    return updates(iter(lambda: handler.get(timeout=SOON), None))
+    return updates(iter(lambda: handler.get(timeout=WAIT_TIMEOUT), None))
 
 
 def put_many(client, revisions, keys=100):

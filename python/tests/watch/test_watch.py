@@ -24,7 +24,7 @@ from gocore_etcd import (
 )
 from support.async_adapter import each_api
 from support.helpers import watchers
-from support.watches import SOON, until_connected, updates
+from support.watches import WAIT_TIMEOUT, until_connected, updates
 
 
 @each_api
@@ -136,7 +136,7 @@ def test_closing_a_watch_ends_every_wait_for_it_and_nothing_else(client, all_key
     assert ended.empty()
     with watch:
         pass
-    assert sorted(ended.get(timeout=SOON) for _ in threads) == ["iteration", "iteration", "next"]
+    assert sorted(ended.get(timeout=WAIT_TIMEOUT) for _ in threads) == ["iteration", "iteration", "next"]
     for thread in threads:
         thread.join()
     assert list(watch) == []
@@ -160,10 +160,10 @@ def test_threads_or_tasks_share_a_watch_and_each_update_goes_to_one(client, all_
     for thread in threads:
         thread.start()
     revisions = [client.kv.put(client.key("w", str(number)), b"") for number in range(60)]
-    assert sorted(seen.get(timeout=SOON) for _ in revisions) == revisions
+    assert sorted(seen.get(timeout=WAIT_TIMEOUT) for _ in revisions) == revisions
     watch.close()
     for thread in threads:
-        thread.join(SOON)
+        thread.join(WAIT_TIMEOUT)
     assert seen.empty()
 
 

@@ -8,7 +8,7 @@ import gocore_etcd
 from gocore_etcd import Changes, Client, Connected, Snapshot
 from support.async_adapter import each_api
 from support.helpers import LocalCopy
-from support.watches import SOON, put_many, received_by
+from support.watches import WAIT_TIMEOUT, put_many, received_by
 
 
 @each_api
@@ -31,7 +31,7 @@ def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, al
 def test_handlers_of_the_blocking_api_run_on_daemon_threads(client):
     threads = queue.SimpleQueue()
     with client.kv.watch("/k", lambda _: threads.put(threading.current_thread())):
-        assert threads.get(timeout=SOON).daemon
+        assert threads.get(timeout=WAIT_TIMEOUT).daemon
 
 
 @each_api
@@ -41,10 +41,10 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
     def handler(update):
         received.append(update)
         reached.set()
-        release.wait(SOON)
+        release.wait(WAIT_TIMEOUT)
 
     subscription = client.kv.watch(all_keys, handler)
-    assert reached.wait(SOON)
+    assert reached.wait(WAIT_TIMEOUT)
     client.kv.put(client.key("w", "a"), b"")
     subscription.cancel()
     subscription.cancel()
@@ -54,7 +54,7 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
         all_keys, lambda update: (own.append(update), known.wait(), itself.cancel(), cancelled.set())
     )
     known.set()
-    assert cancelled.wait(SOON)
+    assert cancelled.wait(WAIT_TIMEOUT)
     done = threading.Event()
     with client.kv.watch(all_keys, lambda update: isinstance(update, Changes) and done.set()):
         while not done.is_set():
@@ -80,10 +80,10 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
         until(lambda: local_copy.keys)
         put_many(client, 60)
         last[0] = client.kv.put(client.key("w", "end"), b"")
-        while getattr(quick.get(timeout=SOON), "revision", 0) < last[0]:
+        while getattr(quick.get(timeout=WAIT_TIMEOUT), "revision", 0) < last[0]:
             pass
         release.set()
-        assert caught_up.wait(SOON)
+        assert caught_up.wait(WAIT_TIMEOUT)
     local_copy.assert_matches_etcd(client, client.key("w"))
     assert local_copy.coalesced
 
@@ -98,7 +98,7 @@ def test_a_handler_can_iterate_and_close_watches(client, all_keys):
                 updates_inside.put(next(inner))
 
     with client.kv.watch(all_keys, handler):
-        assert isinstance(updates_inside.get(timeout=SOON), Snapshot)
+        assert isinstance(updates_inside.get(timeout=WAIT_TIMEOUT), Snapshot)
 
 
 def test_a_subscription_without_references_continues_until_the_client_is_closed(endpoint, prefix, caplog, until):
@@ -109,7 +109,7 @@ def test_a_subscription_without_references_continues_until_the_client_is_closed(
         seen = received_by(received)
         assert isinstance(next(seen), Snapshot)
         gc.collect()
-        assert received.get(timeout=SOON) == Connected(True)
+        assert received.get(timeout=WAIT_TIMEOUT) == Connected(True)
         revision = client.kv.put(client.key("k"), b"")
         assert next(seen).revision == revision
     until(lambda: waiting >= set(gocore_etcd._internal.shared.dispatch._state.waiting), "the end of the subscription")

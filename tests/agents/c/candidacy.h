@@ -32,7 +32,7 @@ static inline int guarded_put(const gocore_etcd_leadership *leadership, const ch
 /* A request on its own thread, so that the checks of the leadership do not wait for it. At most one runs at a time. */
 struct beside {
     pthread_t thread;
-    int begun, done;
+    int started, done;
     gocore_etcd_leadership *leadership;
     const char *journal;
     char text[1100];
@@ -57,17 +57,17 @@ static inline void *proclaim(void *argument)
 
 static inline int is_free(struct beside *beside)
 {
-    if (beside->begun && !__atomic_load_n(&beside->done, __ATOMIC_SEQ_CST))
+    if (beside->started && !__atomic_load_n(&beside->done, __ATOMIC_SEQ_CST))
         return 0;
-    if (beside->begun)
+    if (beside->started)
         pthread_join(beside->thread, NULL);
-    beside->begun = beside->done = 0;
+    beside->started = beside->done = 0;
     return 1;
 }
 
 static inline void begin(struct beside *beside, void *(*work)(void *))
 {
-    beside->begun = pthread_create(&beside->thread, NULL, work, beside) == 0;
+    beside->started = pthread_create(&beside->thread, NULL, work, beside) == 0;
 }
 
 struct candidate {
@@ -112,9 +112,9 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
         }
         nanosleep(&pause, NULL);
     }
-    if (writing.begun)
+    if (writing.started)
         pthread_join(writing.thread, NULL);
-    if (proclaiming.begun)
+    if (proclaiming.started)
         pthread_join(proclaiming.thread, NULL);
 }
 

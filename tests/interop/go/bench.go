@@ -148,11 +148,11 @@ func (b *bench) registerAll(ctx context.Context, count int) {
 
 // watch returns after its first event.
 func (b *bench) watch(ctx context.Context) {
-	begun := make(chan struct{}, 1)
+	started := make(chan struct{}, 1)
 	result(b.client.WatchService(ctx, "events", func(event etcd.ServiceEvent) {
 		if event.Info.ID == "first" {
 			select {
-			case begun <- struct{}{}:
+			case started <- struct{}{}:
 			default:
 			}
 			return
@@ -163,7 +163,7 @@ func (b *bench) watch(ctx context.Context) {
 	for {
 		result(b.client.Raw().Put(ctx, b.client.Prefix()+"/services/events/first", first))
 		select {
-		case <-begun:
+		case <-started:
 			return
 		case <-time.After(20 * time.Millisecond):
 		}

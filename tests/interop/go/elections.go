@@ -28,7 +28,7 @@ func (a *agent) elections(ctx context.Context, c command) error {
 	}
 	switch c.Do {
 	case "resign":
-		close(a.led.givenBack)
+		close(a.led.released)
 		err := a.election.Resign(ctx)
 		a.election, a.led = nil, nil
 		if err != nil {

@@ -27,7 +27,7 @@ func (a *agent) locks(ctx context.Context, c command) error {
 		say("held", event{"held": a.held.is(), "at_ns": now()})
 	case "unlock":
 		if a.lock != nil {
-			close(a.held.givenBack)
+			close(a.held.released)
 			err := a.lock.Unlock(ctx)
 			a.lock, a.held = nil, nil
 			if err != nil {

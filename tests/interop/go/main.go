@@ -106,14 +106,14 @@ func (a *agent) execute(ctx context.Context, c command) error {
 // held reports the loss of a lock or a leadership, but not its release.
 type held struct {
 	done      <-chan struct{}
-	givenBack chan struct{}
+	released chan struct{}
 }
 
 func hold(done <-chan struct{}) *held {
-	h := &held{done: done, givenBack: make(chan struct{})}
+	h := &held{done: done, released: make(chan struct{})}
 	go func() {
 		select {
-		case <-h.givenBack:
+		case <-h.released:
 		case <-h.done:
 			say("lost", event{"at_ns": now()})
 		}

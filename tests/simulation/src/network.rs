@@ -190,11 +190,11 @@ impl AsyncRead for End {
                 };
                 // What was held back arrives in the order in which it was sent. So a server starts processing a request
                 // before it learns that the client has cancelled it.
-                let begun = lane
+                let started = lane
                     .read
                     .filter(|(_, earlier)| *earlier + DISPATCH_TIME < *at)
                     .map(|(read, _)| read + DISPATCH_TIME);
-                let at = self.path.silent_until(self.receives).max(begun).unwrap_or(*at).max(*at);
+                let at = self.path.silent_until(self.receives).max(started).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
                     && let Some((at, mut bytes)) = lane.in_transit.pop_front()
                 {

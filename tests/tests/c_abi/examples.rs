@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Agent, Proxy, Server, skip_unsupported};
 
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
 
-const SOON: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The example of this name in each language that can be compiled here.
 fn examples(name: &str) -> impl Iterator<Item = String> {
@@ -22,7 +22,7 @@ fn start(example: &str, server: &Server) -> Agent {
 
 /// The next line that a program prints. None at the program's end.
 async fn line(program: &mut Agent) -> Option<String> {
-    let event = tokio::time::timeout(SOON, program.next()).await.expect("a line, or the end")?;
+    let event = tokio::time::timeout(WAIT_TIMEOUT, program.next()).await.expect("a line, or the end")?;
     Some(event.body.as_str().expect("plain text").to_owned())
 }
 
@@ -62,7 +62,7 @@ async fn the_examples_of_a_registration_serve_until_sigterm_and_leave_nothing_be
         assert_eq!(instances().await.expect("get").kvs().len(), 1);
         program.terminate();
         assert_eq!(line(&mut program).await.as_deref(), Some("deregistered"), "{example}");
-        assert!(program.wait(SOON).await.success(), "{example}");
+        assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
         assert_eq!(instances().await.expect("get").kvs().len(), 0, "{example}");
     }
 }
@@ -77,7 +77,7 @@ async fn the_examples_of_a_registration_end_well_at_sigterm_while_etcd_is_unavai
         server.freeze();
         let began = Instant::now();
         program.terminate();
-        assert!(program.wait(SOON).await.success(), "{example}");
+        assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
         assert!(began.elapsed() < Duration::from_secs(9), "{example}: {:?}", began.elapsed());
         server.thaw();
     }
@@ -95,7 +95,7 @@ async fn the_examples_of_discovery_find_an_instance_and_follow_it_to_its_end() {
         }
         instance.terminate();
         assert_eq!(line(&mut finder).await.as_deref(), Some("Removed billing-1 at 10.0.0.5:8080"));
-        assert!(finder.wait(SOON).await.success() && instance.wait(SOON).await.success());
+        assert!(finder.wait(WAIT_TIMEOUT).await.success() && instance.wait(WAIT_TIMEOUT).await.success());
     }
 }
 
@@ -120,7 +120,7 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
         last.sort();
         assert_eq!(last, ["/go-core/flags/dark is gone", "up to date"], "{example}");
         program.close_stdin();
-        assert!(program.wait(SOON).await.success(), "{example}");
+        assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
     }
 }
 
@@ -160,7 +160,7 @@ async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_en
         is_now(&mut program, shown(false, "here", 8082)).await;
         put("end", "true").await;
         is_now(&mut program, shown(true, "here", 8082)).await;
-        assert!(program.wait(SOON).await.success(), "{example}");
+        assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
         for key in ["port", "end"] {
             client.kv_client().delete(format!("/go-core/config/billing/{key}"), None).await.expect("deleted");
         }
@@ -187,13 +187,13 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
             let found = client.kv_client().get("/go-core/services/billing/127.0.0.1:9000", None).await.expect("get");
             (found.kvs().len() == count).then_some(())
         };
-        gocore_etcd_tests::eventually(SOON, "the list follows the check", is_so).await;
+        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the list follows the check", is_so).await;
     };
     listed(1).await;
     fs::write(directory.path().join("drain"), "").expect("written");
     listed(0).await;
     service.terminate();
-    assert!(service.wait(SOON).await.success());
+    assert!(service.wait(WAIT_TIMEOUT).await.success());
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Auth, Log, Server, ServerOptions, eventually};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, as_user, client_of_user, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connected};
 
 const TOKEN_TTL: Duration = Duration::from_secs(2);
 /// The time without requests after which an auth token has certainly expired.
@@ -41,10 +41,10 @@ async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     // A new watch, for the lock's own key, on a stream that was opened with a token that has expired since.
     let late = client.lock("late", TTL).await.expect("lock");
     let watched = async || (server.metrics().await.watchers() >= 5).then_some(());
-    eventually(SOON, "the late lock's key is watched", watched).await;
+    eventually(WAIT_TIMEOUT, "the late lock's key is watched", watched).await;
     let everything = Some(etcd_client::DeleteOptions::new().with_prefix());
     server.client().await.kv_client().delete(late.key(), everything).await.expect("an operator deletes it");
-    timeout(SOON, late.lost()).await.expect("the delete is noticed");
+    timeout(WAIT_TIMEOUT, late.lost()).await.expect("the delete is noticed");
     assert_eq!(late.unlock().await.expect_err("it was deleted").kind(), ErrorKind::Lost);
     assert!(lock.is_held());
 
@@ -95,8 +95,8 @@ async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_o
         client.kv().get(client.key(["k"])).await.expect("the new password is tried without a pause");
     }
     if !server.etcd().version.renews_without_token() {
-        timeout(2 * SOON, lost.lost()).await.expect("lost");
-        log.until(SOON, &["WARN", "session was lost", "refuses the user's name or password"]).await;
+        timeout(2 * WAIT_TIMEOUT, lost.lost()).await.expect("lost");
+        log.until(WAIT_TIMEOUT, &["WARN", "session was lost", "refuses the user's name or password"]).await;
     }
     assert!(kept.iter().all(|lock| lock.is_held()));
     assert!(!log.text().contains(NEW));

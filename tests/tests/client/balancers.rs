@@ -8,7 +8,7 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, client, connected};
+use crate::fixtures::{WAIT_TIMEOUT, client, connected};
 
 /// Longer than the default TTLs.
 const FAULT: Duration = Duration::from_secs(35);
@@ -30,7 +30,7 @@ impl Holder {
         let instance = client.register(Descriptor::new("api", &name, "10.0.0.1:1"), Duration::ZERO).await;
         let (instance, mut watch) = (instance.expect("register"), client.kv().watch("/news").expect("watch"));
         let connecting = async { while watch.next().await.expect("an update") != WatchUpdate::Connected(true) {} };
-        timeout(2 * SOON, connecting).await.expect("the watch is connected");
+        timeout(2 * WAIT_TIMEOUT, connecting).await.expect("the watch is connected");
         let lease = instance.lease_id();
         Holder { name, client, lock, instance, lease, watch }
     }
@@ -78,7 +78,7 @@ async fn connections_that_reach_a_learner_are_replaced() {
         let metrics = voter.metrics().await;
         (metrics.watchers() > 0 && metrics.messages_of("LeaseKeepAlive") > 0).then_some(())
     };
-    eventually(SOON, "the voter serves the watches and the renewals", is_served).await;
+    eventually(WAIT_TIMEOUT, "the voter serves the watches and the renewals", is_served).await;
     assert!(lock.is_held());
 }
 
@@ -91,7 +91,7 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
     let client = client([address.to_string()]).await;
     frozen.hold_answers();
     // The read has used up its attempts on the first connection before a probe finds one that works.
-    client.kv().with_timeout(SOON).get("/k").await.expect("get");
+    client.kv().with_timeout(WAIT_TIMEOUT).get("/k").await.expect("get");
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 const TTL: Duration = Duration::from_secs(30);
 
@@ -93,14 +93,14 @@ async fn closing_leaves_no_task_behind() {
         watches[n].next().await.expect("an update");
     }
     let observation = client.observe("k").expect("observe");
-    let begun = async || (alive() - before > 3 * EACH).then_some(());
-    eventually(SOON, "sessions, locks and candidacies have tasks", begun).await;
+    let started = async || (alive() - before > 3 * EACH).then_some(());
+    eventually(WAIT_TIMEOUT, "sessions, locks and candidacies have tasks", started).await;
     client.close().await.expect("close");
     // Connections close with the last handle. Tasks that have just ended may still be counted.
     let few = async || (alive() - before < EACH / 2).then_some(());
     eventually(Duration::from_millis(100), "the connections' tasks alone are left", few).await;
     drop((locks, candidacies, watches, observation, client));
-    eventually(SOON, "no task is left", async || (alive() <= before).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "no task is left", async || (alive() <= before).then_some(())).await;
 }
 
 #[tokio::test]
@@ -112,16 +112,16 @@ async fn a_client_that_is_closed_or_dropped_closes_its_connections() {
     drop(ours.lock("k", TTL).await.expect("lock"));
     ours.close().await.expect("close");
     drop(ours);
-    eventually(SOON, "closed and dropped", gone).await;
+    eventually(WAIT_TIMEOUT, "closed and dropped", gone).await;
 
     let ours = client([proxy.endpoint()]).await;
     let lock = ours.lock("k", TTL).await.expect("lock");
     drop(ours);
     assert!(lock.is_held(), "a lock keeps its client alive");
     drop(lock);
-    eventually(SOON, "dropped alone", gone).await;
+    eventually(WAIT_TIMEOUT, "dropped alone", gone).await;
     let other = client_of(&server).await;
-    let lock = timeout(SOON, other.lock("k", TTL)).await.expect("it was released").expect("lock");
+    let lock = timeout(WAIT_TIMEOUT, other.lock("k", TTL)).await.expect("it was released").expect("lock");
     lock.unlock().await.expect("unlock");
 }
 
@@ -159,7 +159,7 @@ async fn close_within_keeps_its_timeout_while_etcd_is_unavailable() {
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     assert!(start_time.elapsed() < Duration::from_secs(4), "{:?}", start_time.elapsed());
     assert!(!lock.is_held());
-    let released = timeout(SOON, lease.release()).await.expect("no task retries forever");
+    let released = timeout(WAIT_TIMEOUT, lease.release()).await.expect("no task retries forever");
     assert_eq!(released.expect_err("it was not revoked").kind(), ErrorKind::DeadlineExceeded);
     server.thaw();
 }

@@ -10,7 +10,7 @@ use gocore_etcd_tests::fixtures::keys;
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, as_user, client, client_of, connected, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, connected, refused_as};
 
 /// No renewal is due during a test.
 const LONG_TTL: Duration = Duration::from_secs(600);
@@ -30,7 +30,7 @@ async fn write_often(client: &Client) {
 async fn until_refused(client: &Client, id: &str) {
     let names_it = |failure: &String| failure.contains("another cluster") && failure.contains(id);
     let failure = async || client.status().endpoints.into_iter().filter_map(|endpoint| endpoint.failure).find(names_it);
-    eventually(SOON, "the status names the other cluster", failure).await;
+    eventually(WAIT_TIMEOUT, "the status names the other cluster", failure).await;
 }
 
 #[tokio::test]
@@ -78,7 +78,7 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
     { member }.shutdown().await;
     let _stray = round_robin(address, vec![stray.address()]).await;
     let reads = async || client.kv().get("/k").await.ok().filter(|_| client.status().endpoints[0].state == "down");
-    eventually(SOON, "the client notices it", reads).await;
+    eventually(WAIT_TIMEOUT, "the client notices it", reads).await;
     until_refused(&client, &cluster_id(&stray).await).await;
     write_often(&client).await;
 
@@ -100,11 +100,11 @@ async fn a_replaced_cluster_is_followed_after_what_was_held_is_lost() {
     let lease = client.lease(LONG_TTL).await.expect("lease");
     let instance = client.register(Descriptor::new("api", "1", "10.0.0.1:1"), LONG_TTL).await.expect("register");
     server.restart_as_own_cluster().await;
-    eventually(SOON, "the new cluster is used", async || client.kv().get("/k").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "the new cluster is used", async || client.kv().get("/k").await.ok()).await;
     assert_eq!((lock.loss_reason(), lease.is_alive()), (Some(LossReason::Deleted), false));
     assert_eq!(log.lines(&["the cluster was replaced:", &cluster_id(&server).await]).len(), 1, "{}", log.text());
     let etcd = server.client().await;
-    eventually(SOON, "it is registered again", async || keys(&etcd, instance.key()).await.pop()).await;
+    eventually(WAIT_TIMEOUT, "it is registered again", async || keys(&etcd, instance.key()).await.pop()).await;
 }
 
 #[tokio::test]
@@ -119,7 +119,9 @@ async fn behind_one_address_a_stray_member_gets_no_write_and_delivers_no_event()
     let from = WatchOptions::new().start_revision(revision);
     let mut watch = client.kv().watch_with(Range::key("/k"), from).expect("watch");
     let changes = loop {
-        if let WatchUpdate::Changes { changes, .. } = timeout(SOON, watch.next()).await.expect("soon").expect("next") {
+        if let WatchUpdate::Changes { changes, .. } =
+            timeout(WAIT_TIMEOUT, watch.next()).await.expect("soon").expect("next")
+        {
             break changes;
         }
     };

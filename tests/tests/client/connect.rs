@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
 use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, polled};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{SOON, client, connected, refused, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, client, connected, refused, refused_as};
 
 const TTL: Duration = Duration::from_secs(10);
 const DIAL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ fn http1_server() -> String {
 }
 
 async fn closed(proxy: &Proxy) {
-    eventually(SOON, "every connection is closed", async || (proxy.traffic().open == 0).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "every connection is closed", async || (proxy.traffic().open == 0).then_some(())).await;
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind};
 
-pub(crate) use gocore_etcd_tests::fixtures::{SOON, as_user, client, client_of, client_of_user};
+pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, client_of_user};
 
 /// A client of our library with this configuration.
 pub(crate) async fn connected(config: ClientConfig) -> Client {

@@ -10,14 +10,14 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, as_user, client_of_user, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connected};
 
 const TTL: Duration = Duration::from_secs(10);
 
 /// The key of the next change.
 async fn changed(watch: &mut KvWatch) -> String {
     loop {
-        match timeout(SOON, watch.next()).await.expect("a change is reported").expect("open") {
+        match timeout(WAIT_TIMEOUT, watch.next()).await.expect("a change is reported").expect("open") {
             WatchUpdate::Changes { changes, .. } => match &changes[..] {
                 [Change::Put(kv)] => return String::from_utf8_lossy(&kv.key).into_owned(),
                 other => panic!("{other:?}"),
@@ -75,9 +75,9 @@ async fn a_watch_that_the_proxy_never_creates_reports_that_and_still_delivers_ch
     let mut watch = ours.kv().watch(ours.key(["flag"])).expect("watch");
     assert!(matches!(watch.next().await, Ok(WatchUpdate::Snapshot { kvs, .. }) if kvs.is_empty()));
     direct.kv().put(direct.key(["flag"]), "on").await.expect("put");
-    let reported = timeout(SOON, watch.next()).await.expect("in time").expect("open");
+    let reported = timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect("open");
     assert_eq!(reported, WatchUpdate::Connected(false));
-    match timeout(SOON, watch.next()).await.expect("in time").expect("open") {
+    match timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect("open") {
         WatchUpdate::Snapshot { kvs, .. } => assert_eq!(kvs.first().map(|kv| kv.value.as_slice()), Some(&b"on"[..])),
         other => panic!("{other:?}"),
     }
@@ -91,7 +91,7 @@ async fn locks_and_leaderships_are_handed_over_and_observed() {
     let (lock, kept) = (a.lock("k", TTL).await.expect("lock"), b.lock("other", TTL).await.expect("lock"));
     let mut observation = b.observe("e").expect("observe");
     let mut leader = async || {
-        let next = timeout(SOON, observation.next()).await.expect("in time").expect("open");
+        let next = timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect("open");
         next.map(|leader| leader.identity)
     };
     assert_eq!(leader().await, None);
@@ -102,10 +102,11 @@ async fn locks_and_leaderships_are_handed_over_and_observed() {
         let (locks, elections) = (a.below(["locks", "k"]), a.below(["elections", "e"]));
         (a.kv().list(locks).await.ok()?.count + a.kv().list(elections).await.ok()?.count == 4).then_some(())
     };
-    eventually(SOON, "both wait", queued).await;
+    eventually(WAIT_TIMEOUT, "both wait", queued).await;
     lock.unlock().await.expect("unlock");
     leadership.resign().await.expect("resign");
-    let (lock, leadership) = timeout(SOON, waiting).await.expect("their turn").expect("no panic").expect("both");
+    let (lock, leadership) =
+        timeout(WAIT_TIMEOUT, waiting).await.expect("their turn").expect("no panic").expect("both");
     assert!(lock.is_held() && leadership.is_leader());
     assert_eq!(leader().await.as_deref(), Some("b"));
     assert!(kept.is_held(), "the lock that was held all the time");
@@ -117,7 +118,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
     let proxy = GrpcProxy::start(&server).await;
     let (ours, other) = (client([proxy.endpoint()]).await, client([proxy.endpoint()]).await);
     let mut watch = other.watch_service("api").expect("watch");
-    let mut event = async || timeout(SOON, watch.next()).await.expect("in time").expect("open").kind;
+    let mut event = async || timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect("open").kind;
     let instance = ours.register(Descriptor::new("api", "1", "h:1"), TTL).await.expect("register");
     assert_eq!(event().await, ServiceEventKind::Added);
     assert_eq!(other.discover("api").await.expect("discover").instances, [instance.info()]);
@@ -129,7 +130,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
     save(r#"{"port":1}"#).await;
     let mut changes = other.config_source("api").expect("source").watch().expect("watch");
     let mut current = async || {
-        let change = timeout(SOON, changes.next()).await.expect("in time").expect("open");
+        let change = timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time").expect("open");
         change.document.expect("it is stored").to_json()
     };
     assert_eq!(current().await, r#"{"port":1}"#);
@@ -172,7 +173,7 @@ async fn a_watch_reports_that_the_etcd_behind_the_proxy_is_frozen() {
     let mut watch = ours.kv().watch("/idle").expect("watch");
     while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
     server.freeze();
-    let update = timeout(2 * SOON, watch.next()).await.expect("reported").expect("open");
+    let update = timeout(2 * WAIT_TIMEOUT, watch.next()).await.expect("reported").expect("open");
     assert_eq!(update, WatchUpdate::Connected(false));
     let age = ours.status().watches[0].age_seconds;
     assert!(age >= Some(10.0), "{age:?}: it counts from the last sign of life");

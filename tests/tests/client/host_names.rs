@@ -12,7 +12,7 @@ use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
 
 use crate::balancers::{Holder, assert_unharmed};
-use crate::fixtures::{SOON, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connected};
 
 /// In the process with its own /etc/hosts: the file that is mounted there.
 const HOSTS: &str = "GOCORE_ETCD_HOSTS";
@@ -67,7 +67,7 @@ async fn until_states(client: &Client, expected: &[(&str, &str)]) {
         states.sort_unstable();
         (states == expected).then_some(())
     };
-    eventually(SOON, &format!("{expected:?}"), has_them).await;
+    eventually(WAIT_TIMEOUT, &format!("{expected:?}"), has_them).await;
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use etcd_client::WatchOptions;
 use gocore_etcd_core::{Client, ErrorKind, Range};
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::fixtures::{SOON, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client_of};
 
 const MEGABYTE: usize = 1_000_000;
 const TTL: Duration = Duration::from_secs(2);
@@ -59,5 +59,5 @@ async fn a_lock_of_2_s_stays_held_while_large_responses_are_read_and_large_event
     // A delete by an operator is noticed once the streams are read again or dropped.
     let etcd = server.client().await;
     etcd.kv_client().delete(lock.key(), Some(etcd_client::DeleteOptions::new().with_prefix())).await.expect("delete");
-    eventually(SOON, "the delete is noticed", async || (!lock.is_held()).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the delete is noticed", async || (!lock.is_held()).then_some(())).await;
 }

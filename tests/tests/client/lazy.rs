@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions};
 
-use crate::fixtures::{SOON, as_user, connected, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, connected, refused_as};
 
 #[tokio::test]
 async fn a_lazy_client_starts_before_etcd_and_works_once_etcd_is_available() {
@@ -20,9 +20,9 @@ async fn a_lazy_client_starts_before_etcd_and_works_once_etcd_is_available() {
     assert!(start_time.elapsed() < limit, "{:?}", start_time.elapsed());
     let error = client.kv().get("/k").await.expect_err("etcd is unavailable");
     assert!(error.is_retryable(), "{error}");
-    log.until(SOON, &["WARN", "not connected yet"]).await;
+    log.until(WAIT_TIMEOUT, &["WARN", "not connected yet"]).await;
     proxy.pass();
-    log.until(SOON, &["INFO", "connected", "/go-core"]).await;
+    log.until(WAIT_TIMEOUT, &["INFO", "connected", "/go-core"]).await;
     client.kv().put(client.key(["k"]), "v").await.expect("put");
     client.close().await.expect("close");
 }

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, KvWatch, Op, Range, Txn, WatchUpdate};
 use gocore_etcd_tests::{Log, Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The value of every key. It must never be logged.
@@ -28,7 +28,7 @@ fn lease(line: &str) -> String {
 /// Reads updates until one has the revision `wanted` or a later one.
 async fn until_revision(watch: &mut KvWatch, wanted: i64) {
     loop {
-        match timeout(SOON, watch.next()).await.expect("an update").expect("open") {
+        match timeout(WAIT_TIMEOUT, watch.next()).await.expect("an update").expect("open") {
             WatchUpdate::Snapshot { revision, .. } | WatchUpdate::Changes { revision, .. } if revision >= wanted => {
                 break;
             }
@@ -52,9 +52,9 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     // A renewal is late, but succeeds.
     let lock = ours.lock("late", 4 * TTL).await.expect("lock");
     proxy.hold_answers();
-    let late = lease(&log.until(SOON, &["WARN", "session is suspect"]).await);
+    let late = lease(&log.until(WAIT_TIMEOUT, &["WARN", "session is suspect"]).await);
     proxy.pass();
-    log.until(SOON, &["INFO", "session is held", &late]).await;
+    log.until(WAIT_TIMEOUT, &["INFO", "session is held", &late]).await;
     assert_eq!(log.lines(&["session is suspect", &late]).len(), 1);
     assert!(lock.is_held() && log.lines(&["session was lost"]).is_empty());
     lock.unlock().await.expect("unlock");
@@ -62,12 +62,12 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     // From here on, no renewal succeeds.
     let lock = ours.lock("lost", TTL).await.expect("lock");
     proxy.black_hole();
-    timeout(SOON, lock.lost()).await.expect("lost by its own clock");
+    timeout(WAIT_TIMEOUT, lock.lost()).await.expect("lost by its own clock");
     // On a busy machine, an idle session with this short TTL may be lost too.
     let in_use = ["WARN", "session was lost", "why=\"no renewal was confirmed in time\"", "users=1"];
-    let lost = lease(&log.until(SOON, &in_use).await);
+    let lost = lease(&log.until(WAIT_TIMEOUT, &in_use).await);
     assert!(!log.lines(&["WARN", "session is suspect", &lost]).is_empty());
-    log.until(SOON, &["WARN", "an endpoint is not used", &proxy.endpoint()]).await;
+    log.until(WAIT_TIMEOUT, &["WARN", "an endpoint is not used", &proxy.endpoint()]).await;
 
     // The connections break, and the changes that the watch misses are compacted.
     let resumed = log.lines(&["watches resumed"]).len();
@@ -76,19 +76,19 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
         let ours = ours.clone();
         async move { ours.kv().get("/w/begin").await }
     });
-    log.until(SOON, &["DEBUG", "retrying", "kv.get"]).await;
+    log.until(WAIT_TIMEOUT, &["DEBUG", "retrying", "kv.get"]).await;
     let revision = other.kv().put("/w/missed", SECRET).await.expect("put");
     etcd.kv_client().compact(revision, None).await.expect("compact");
     proxy.pass();
     get.await.expect("no panic").expect("get");
-    log.until(SOON, &["INFO", "an endpoint works again", &proxy.endpoint()]).await;
+    log.until(WAIT_TIMEOUT, &["INFO", "an endpoint works again", &proxy.endpoint()]).await;
     until_revision(&mut watch, revision).await;
     assert_eq!(log.lines(&["INFO", "watches resumed"]).len(), resumed + 1);
     assert_eq!(log.lines(&["INFO", "a watch missed changes", "key=\"/w/\"", "why=Compacted"]).len(), 1);
 
     // The consumer does not read while many keys change.
     put_all(&other, "/w/", 6000).await;
-    log.until(SOON, &["WARN", "slow consumer", "key=\"/w/\""]).await;
+    log.until(WAIT_TIMEOUT, &["WARN", "slow consumer", "key=\"/w/\""]).await;
     until_revision(&mut watch, other.kv().put("/w/end", SECRET).await.expect("put")).await;
     assert!(!log.lines(&["INFO", "a watch missed changes", "key=\"/w/\"", "why=SlowConsumer"]).is_empty());
 

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Cluster, eventually};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use crate::fixtures::{SOON, client, refused};
+use crate::fixtures::{WAIT_TIMEOUT, client, refused};
 
 /// A read and a write begin at this interval, even if others are in flight.
 const INTERVAL: Duration = Duration::from_millis(75);
@@ -81,7 +81,7 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
                 }
                 Some(())
             };
-            eventually(2 * SOON, "only the other members are used", others).await;
+            eventually(2 * WAIT_TIMEOUT, "only the other members are used", others).await;
             fault.end(&mut cluster, victim).await;
         })
         .await;
@@ -95,7 +95,7 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
             ours.kv().put("/k", "v").await.ok()?;
             (cluster.server(victim).metrics().await.requests_of("Put") > before).then_some(())
         };
-        eventually(2 * SOON, "the member that is back is used again", used).await;
+        eventually(2 * WAIT_TIMEOUT, "the member that is back is used again", used).await;
     }
 }
 
@@ -111,7 +111,7 @@ async fn without_a_quorum_calls_end_at_their_deadline_and_a_serializable_read_is
     let left = cluster.follower().await;
     let applied =
         async || (cluster.client(left).await.kv_client().get("/k", None).await.ok()?.count() == 1).then_some(());
-    eventually(SOON, "this member has the write", applied).await;
+    eventually(WAIT_TIMEOUT, "this member has the write", applied).await;
     let others = [(left + 1) % 3, (left + 2) % 3];
     others.iter().for_each(|member| cluster.freeze(*member));
     let start_time = Instant::now();

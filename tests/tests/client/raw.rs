@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::{Auth, Cluster, Pki, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, as_user, client, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client, connected};
 
 /// Checks that the usual calls work.
 async fn works(client: &Client, key: &str) {
@@ -22,8 +22,11 @@ async fn works(client: &Client, key: &str) {
     let mut watch = raw.watch_client().watch(key, None).await.expect("raw watch");
     assert_eq!(kv.delete(key, None).await.expect("raw delete").deleted(), 1);
     loop {
-        let message =
-            timeout(SOON, watch.message()).await.expect("in time").expect("no error").expect("the stream continues");
+        let message = timeout(WAIT_TIMEOUT, watch.message())
+            .await
+            .expect("in time")
+            .expect("no error")
+            .expect("the stream continues");
         if message.events().iter().any(|event| event.event_type() == EventType::Delete) {
             return;
         }
@@ -41,7 +44,7 @@ async fn raw_works_as_the_same_user_and_gets_a_new_token_when_its_own_has_expire
         kv.get("/go-core/k", None).await.expect("with the first token");
         // No event shows when a token expires.
         tokio::time::sleep(2 * life).await;
-        eventually(SOON, "a new token", async || kv.get("/go-core/k", None).await.ok()).await;
+        eventually(WAIT_TIMEOUT, "a new token", async || kv.get("/go-core/k", None).await.ok()).await;
         works(&client, "/go-core/k").await;
     };
     let tls = TlsConfig::new().ca(pki.ca.cert.as_bytes());
@@ -63,10 +66,10 @@ async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
             client.kv().put("/k", "v").await.expect("put");
             (puts().await > before).then_some(())
         };
-        eventually(SOON, "the member is used", used).await;
+        eventually(WAIT_TIMEOUT, "the member is used", used).await;
         cluster.proxy(0).cut();
         let closed = async || (cluster.proxy(0).traffic().open == 0).then_some(());
-        eventually(SOON, "its connections are closed", closed).await;
+        eventually(WAIT_TIMEOUT, "its connections are closed", closed).await;
         for _ in 0..2 * cluster.size() {
             // A call in flight may fail when the connection breaks. One that was not sent goes to another member.
             if let Err(error) = client.raw().kv_client().get("/k", None).await {

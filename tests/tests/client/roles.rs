@@ -8,7 +8,7 @@ use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually};
 
-use crate::fixtures::{SOON, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connected};
 
 const PREFIX: &str = "/apps/billing";
 const TTL: Duration = Duration::from_secs(10);
@@ -127,7 +127,8 @@ async fn each_documented_role_is_sufficient_and_minimal() {
                 assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role} without {grant:?}: {refused}");
                 auth.role_grant_permission(role.as_str(), grant.permission()).await.expect("granted again");
                 // Closing now also deletes the keys for which the permission was missing.
-                eventually(SOON, "everything is released", async || client.close().await.is_ok().then_some(())).await;
+                eventually(WAIT_TIMEOUT, "everything is released", async || client.close().await.is_ok().then_some(()))
+                    .await;
             }
         }
     }

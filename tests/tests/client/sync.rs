@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ClientConfig;
 use gocore_etcd_tests::{Cluster, ClusterOptions, Log, Server, ServerOptions, eventually};
 
-use crate::fixtures::{SOON, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connected};
 
 const INTERVAL: Duration = Duration::from_millis(300);
 
@@ -26,7 +26,7 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
         let (one, two) = (cluster.server(1).metrics().await, cluster.server(2).metrics().await);
         (one.requests_of("Put") > 0 && two.requests_of("Put") > 0).then_some(())
     };
-    eventually(SOON, "the other members are used", used).await;
+    eventually(WAIT_TIMEOUT, "the other members are used", used).await;
     cluster.kill(0);
     // The reads also let the client notice that the connection is lost. A write could be in flight there.
     for n in 0..20 {
@@ -45,7 +45,7 @@ async fn an_unreachable_advertised_address_does_not_replace_a_working_one() {
     let config = ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL));
     let client = connected(config).await;
     let synced = async || (server.metrics().await.requests_of("MemberList") >= 3).then_some(());
-    eventually(SOON, "synced three times", synced).await;
+    eventually(WAIT_TIMEOUT, "synced three times", synced).await;
     for n in 0..20 {
         client.kv().put("/k", "v").await.unwrap_or_else(|error| panic!("put {n}: {error}"));
         client.kv().get("/k").await.unwrap_or_else(|error| panic!("get {n}: {error}"));
@@ -60,7 +60,7 @@ async fn an_advertised_address_where_another_cluster_answers_is_not_used() {
     let log = Log::capture("gocore_etcd_core=warn");
     let client = connected(ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL))).await;
     let asked = async || (other.metrics().await.requests_of("MemberList") >= 3).then_some(());
-    eventually(SOON, "it was asked for its cluster three times", asked).await;
+    eventually(WAIT_TIMEOUT, "it was asked for its cluster three times", asked).await;
     for n in 0..20 {
         client.kv().put("/k", "v").await.unwrap_or_else(|error| panic!("put {n}: {error}"));
     }
@@ -81,12 +81,15 @@ async fn the_member_list_of_an_isolated_member_changes_no_endpoints() {
     let given = cluster.direct_endpoints()[lagging].clone();
     let client = connected(ClientConfig::new([given]).auto_sync_interval(Some(INTERVAL)).lazy(true)).await;
     let asked = async || (cluster.server(lagging).metrics().await.requests_of("MemberList") > 0).then_some(());
-    eventually(SOON, "it was asked for the members", asked).await;
+    eventually(WAIT_TIMEOUT, "it was asked for the members", asked).await;
     let connections = || (0..3).map(|member| cluster.proxy(member).traffic().accepted).sum::<u64>();
     // A fixed sleep, because nothing may happen.
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(connections(), 0, "its member list is ignored");
     cluster.heal(lagging);
-    eventually(SOON, "its member list is used when it has caught up", async || (connections() > 0).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "its member list is used when it has caught up", async || {
+        (connections() > 0).then_some(())
+    })
+    .await;
     drop(client);
 }

@@ -8,7 +8,7 @@ use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
 use gocore_etcd_tests::tls::ELSEWHERE;
 use gocore_etcd_tests::{Agent, Log, Pki, Proxy, Server, ServerOptions};
 
-use crate::fixtures::{SOON, connected, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, connected, refused_as};
 
 /// Much longer than a refusal takes. The client must not retry, because a certificate does not become valid later.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -54,8 +54,8 @@ async fn without_an_authority_in_the_configuration_the_systems_roots_are_trusted
         command.args(["/go-core", &server.endpoint()]).env_remove("SSL_CERT_DIR").env("SSL_CERT_FILE", roots);
         Agent::spawn_command(command)
     };
-    agent(&pki.ca.cert_file).expect("connected", SOON).await;
-    let refused = agent(&pki.foreign_ca.cert_file).expect("failed", SOON).await;
+    agent(&pki.ca.cert_file).expect("connected", WAIT_TIMEOUT).await;
+    let refused = agent(&pki.foreign_ca.cert_file).expect("failed", WAIT_TIMEOUT).await;
     assert!(refused.body["message"].as_str().is_some_and(|why| why.contains("UnknownIssuer")), "{}", refused.body);
 }
 
@@ -125,14 +125,15 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
     };
     renew(&pki.client);
     let tls = trusting(&pki).cert(cert.as_path()).key(key.as_path());
-    let through = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(SOON);
+    let through = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(WAIT_TIMEOUT);
     let client = connected(through).await;
     // If the new certificate cannot be read, the old one stays in use.
     let log = Log::capture("gocore_etcd_core=debug");
     std::fs::write(&cert, "half a certif").expect("written");
     proxy.drop_connections();
     client.kv().get("/k").await.expect("with the certificate from before");
-    log.until(SOON, &["WARN", "renewed certificates cannot be used", "tls.cert: contains no certificate"]).await;
+    log.until(WAIT_TIMEOUT, &["WARN", "renewed certificates cannot be used", "tls.cert: contains no certificate"])
+        .await;
     // The server does not trust this certificate. Its refusal shows that the new certificate was sent.
     renew(&pki.foreign_client);
     proxy.drop_connections();
@@ -143,11 +144,11 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
         }
     };
     tokio::select! {
-        _ = log.until(SOON, &["DEBUG", "connection lost", "received fatal alert"]) => {}
+        _ = log.until(WAIT_TIMEOUT, &["DEBUG", "connection lost", "received fatal alert"]) => {}
         () = asking => {}
     }
     renew(&pki.client);
     proxy.drop_connections();
     let accepted = async || client.kv().get("/k").await.ok();
-    gocore_etcd_tests::eventually(2 * SOON, "renewed again", accepted).await;
+    gocore_etcd_tests::eventually(2 * WAIT_TIMEOUT, "renewed again", accepted).await;
 }

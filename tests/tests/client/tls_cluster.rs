@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, ClientConfig, Range, TlsConfig, WatchUpdate};
 use gocore_etcd_tests::{Cluster, ClusterOptions, Pki, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connected};
 
 /// Much shorter than the test waits.
 const TTL: Duration = Duration::from_secs(15);
@@ -21,7 +21,7 @@ async fn serves(cluster: &Cluster, watches: u64) -> usize {
         }
         None
     };
-    eventually(SOON, "a member serves the streams", member).await
+    eventually(WAIT_TIMEOUT, "a member serves the streams", member).await
 }
 
 #[tokio::test]
@@ -32,8 +32,8 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     let connect = async |endpoints: Vec<String>| -> Client {
         let tls = TlsConfig::new().ca(pki.ca.cert.as_bytes());
         // An isolated member still answers pings, so they cannot detect the failure.
-        let config = ClientConfig::new(endpoints).tls(tls).keep_alive(Duration::from_secs(3600), SOON);
-        connected(config.dial_timeout(SOON)).await
+        let config = ClientConfig::new(endpoints).tls(tls).keep_alive(Duration::from_secs(3600), WAIT_TIMEOUT);
+        connected(config.dial_timeout(WAIT_TIMEOUT)).await
     };
     // This client has only a watch, so no renewal or request shows that something is wrong.
     let mut watch = connect(cluster.endpoints()).await.kv().watch(Range::prefix("/w/")).expect("watch");
@@ -47,13 +47,13 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     let mut others = cluster.direct_endpoints();
     others.remove(alone);
     let other = connect(others).await;
-    eventually(SOON, "the others take writes", async || other.kv().put("/w/k", "v").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "the others take writes", async || other.kv().put("/w/k", "v").await.ok()).await;
     let reported = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
-    timeout(3 * SOON, reported).await.expect("reported, although the member is still alone");
+    timeout(3 * WAIT_TIMEOUT, reported).await.expect("reported, although the member is still alone");
     // The client may have left the member before the member has noticed that.
     let is_alone = async || (!cluster.server(alone).metrics().await.has_leader()).then_some(());
-    eventually(SOON, "it is still alone", is_alone).await;
+    eventually(WAIT_TIMEOUT, "it is still alone", is_alone).await;
     // A fixed sleep, because nothing may happen. Without renewals, the lock and the leadership would expire in this
     // time.
     tokio::time::sleep(TTL + TTL / 4).await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{ErrorKind, EtcdSource};
-use gocore_etcd_tests::fixtures::{SOON, client, client_of};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
 use crate::fixtures::{PREFIX, json, leaves, server_with_source, stored};
@@ -28,7 +28,7 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
             let stored = stored(&observer).await;
             stored.values().all(|(value, _)| *value == round.to_string()).then_some(stored)
         };
-        let applied = eventually(SOON, "the save was applied", applied).await;
+        let applied = eventually(WAIT_TIMEOUT, "the save was applied", applied).await;
         assert_eq!(applied.len(), 3 * round, "whole");
         proxy.drop_connections();
         proxy.pass();
@@ -83,13 +83,13 @@ async fn in_a_restored_cluster_a_save_replaces_the_restored_keys_too() {
     let mut watch = source.watch().expect("watch");
     let seen = next(&mut watch).await;
     let watched = async || (server.metrics().await.watchers() == 1).then_some(());
-    eventually(SOON, "the server knows the watch", watched).await;
+    eventually(WAIT_TIMEOUT, "the server knows the watch", watched).await;
     assert_eq!(source.load().await.expect("load").to_json(), r#"{"a":1}"#);
     server.restore(backup);
     server.restart().await;
 
     // The source knows `a` as it is stored now, but not `b`, which came back with the backup.
-    eventually(SOON, "etcd is back", async || client.kv().get("/other").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "etcd is back", async || client.kv().get("/other").await.ok()).await;
     let revision = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
     assert!(revision < seen.revision, "{revision} after {}", seen.revision);
     assert_eq!(stored(&client).await.into_keys().collect::<Vec<_>>(), ["a"]);

@@ -6,7 +6,7 @@ use futures_util::future::try_join_all;
 use gocore_etcd_core::config::{HistoryOptions, Map};
 use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
-use gocore_etcd_tests::fixtures::{SOON, client, client_of, client_of_user};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
 use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
@@ -183,7 +183,7 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
     proxy.hold_answers();
     let saver = source.clone();
     let save = tokio::spawn(async move { saver.save(&leaves(3, 2)).await });
-    eventually(SOON, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
     proxy.drop_connections();
     proxy.pass();
     assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::config::Document;
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
-use gocore_etcd_tests::fixtures::{SOON, client, client_of};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 use gocore_etcd_tests::seed::{rng, rounds};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::JoinSet;
@@ -97,6 +97,6 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     over.store(true, SeqCst);
     readers.join_all().await;
     first.save(&saved(-1)).await.expect("the last one");
-    let reported = timeout(SOON, watchers.join_all()).await.expect("every watcher comes to the last document");
+    let reported = timeout(WAIT_TIMEOUT, watchers.join_all()).await.expect("every watcher comes to the last document");
     println!("{reported:?} of {} documents", next.load(SeqCst));
 }

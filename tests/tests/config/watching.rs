@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use etcd_client::{DeleteOptions, Txn, TxnOp};
 use gocore_etcd_core::config::Document;
 use gocore_etcd_core::{ConfigChange, ConfigWatch, ErrorKind};
-use gocore_etcd_tests::fixtures::{SOON, client, client_of, poll_repeatedly};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, poll_repeatedly};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
@@ -15,7 +15,7 @@ use crate::fixtures::{PREFIX, json, leaves, server_with_source};
 const ABSENCE: Duration = Duration::from_secs(1);
 
 pub(crate) async fn next(watch: &mut ConfigWatch) -> ConfigChange {
-    timeout(SOON, watch.next()).await.expect("a change").expect("no error")
+    timeout(WAIT_TIMEOUT, watch.next()).await.expect("a change").expect("no error")
 }
 
 /// The document of the next change as JSON, and the changed paths.
@@ -122,7 +122,7 @@ async fn a_malformed_value_is_reported_once_and_the_last_good_document_stays() {
     let mut watch = source.watch().expect("watch");
     assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":1}"#, "a b"));
     client.kv().put(format!("{PREFIX}a"), "x: ]").await.expect("put");
-    let error = timeout(SOON, watch.next()).await.expect("an error").expect_err("malformed");
+    let error = timeout(WAIT_TIMEOUT, watch.next()).await.expect("an error").expect_err("malformed");
     assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/config/app/a")));
     assert!(error.to_string().starts_with("config.watch: malformed: line 1, column 4: "), "{error}");
     client.kv().put(format!("{PREFIX}b"), "2").await.expect("put");

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, EtcdSource, 
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 
-use crate::fixtures::{HandlerCalls, SOON, Settings, manager, settings};
+use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
 
 /// Much less than the timeout of a request, after which a program without a cache gets an error.
 const AT_ONCE: Duration = Duration::from_secs(4);
@@ -60,19 +60,21 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
     assert!(manager.last_error().is_some());
     let ages = || client.status().watches.into_iter().filter_map(|watch| watch.age_seconds);
-    eventually(SOON, "the status has these ages", async || ages().all(|age| age >= DAY.as_secs_f64()).then_some(()))
-        .await;
+    eventually(WAIT_TIMEOUT, "the status has these ages", async || {
+        ages().all(|age| age >= DAY.as_secs_f64()).then_some(())
+    })
+    .await;
 
     // What has not changed is not reported.
     server.thaw();
     let is_current = async || (manager.age() == Some(Duration::ZERO) && view.age().is_zero()).then_some(());
-    eventually(SOON, "etcd is back", is_current).await;
+    eventually(WAIT_TIMEOUT, "etcd is back", is_current).await;
     assert!(manager.last_error().is_none());
     reported.assert_no_more();
     near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
     assert_eq!(reported.next().await, "81 -> 82");
     registration.deregister().await.expect("deregister");
-    eventually(SOON, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
     client.close().await.expect("close");
 
     server.freeze();
@@ -112,7 +114,7 @@ async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever(
         near.kv().put(format!("{PREFIX}port"), value.to_string()).await.expect("put");
         let client = starting(&proxy.endpoint(), cache.path()).await;
         let source = client.config_source("app").expect("a source");
-        eventually(SOON, "the stored value", async || (port(&source).await == Some(value)).then_some(())).await;
+        eventually(WAIT_TIMEOUT, "the stored value", async || (port(&source).await == Some(value)).then_some(())).await;
         client.close().await.expect("close");
         // The round trip is longer than a source waits before it uses the cache.
         proxy.delay(Duration::from_millis(300));
@@ -139,7 +141,7 @@ async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
     let [file] = files(cache.path()).try_into().expect("one file");
     fs::write(&file, &fs::read(&file).expect("read")[..30]).expect("written");
     assert!(source(&client).load().await.expect_err("damaged").is_retryable());
-    log.until(SOON, &["WARN", "damaged or incomplete"]).await;
+    log.until(WAIT_TIMEOUT, &["WARN", "damaged or incomplete"]).await;
 
     proxy.pass();
     near.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
@@ -169,7 +171,7 @@ async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_
     tokio::time::timeout(AT_ONCE, manager.start_watch()).await.expect("at once").expect("watch");
     assert!(manager.last_error().is_some());
     server.thaw();
-    eventually(SOON, "etcd is back", async || manager.last_error().is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "etcd is back", async || manager.last_error().is_none().then_some(())).await;
 }
 
 #[tokio::test]
@@ -193,7 +195,7 @@ async fn a_late_answer_is_what_the_next_start_starts_with() {
     let client = starting(&proxy.endpoint(), cache.path()).await;
     assert_eq!(port(&client).await, Some(80));
     server.thaw();
-    eventually(SOON, "the file has changed", async || (fs::read(&file).ok()? != before).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the file has changed", async || (fs::read(&file).ok()? != before).then_some(())).await;
     client.close().await.expect("close");
 
     proxy.black_hole();
@@ -226,7 +228,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     assert!(manager.read().await.is_err(), "only the first read falls back");
 
     near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
-    eventually(SOON, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
     assert_eq!((manager.get().server.port, manager.last_error().is_none()), (82, true));
 }
 
@@ -268,11 +270,11 @@ async fn the_age_keeps_growing_when_etcd_returns_with_a_refused_configuration() 
     let before = manager.age();
     server.thaw();
     let is_refused = async || manager.last_error().filter(|error| error.kind() == ErrorKind::Malformed);
-    eventually(SOON, "the configuration is refused", is_refused).await;
+    eventually(WAIT_TIMEOUT, "the configuration is refused", is_refused).await;
     assert!(before >= Some(DAY) && manager.age() >= before, "{before:?} {:?}", manager.age());
 
     client_of(&server).await.kv().put(format!("{PREFIX}server.port"), "81").await.expect("put");
-    eventually(SOON, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
 }
 
 #[tokio::test]
@@ -290,7 +292,7 @@ async fn a_manager_that_reads_once_starts_with_the_late_answer_of_its_last_run()
     let client = starting(&server.endpoint(), cache.path()).await;
     assert_eq!(in_etcd(&client).read().await.expect("read").server.port, 81);
     server.thaw();
-    eventually(SOON, "the answer is written", async || (contents() != before).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the answer is written", async || (contents() != before).then_some(())).await;
     client.close().await.expect("close");
 
     server.freeze();

@@ -11,20 +11,20 @@ use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::eventually;
 use tokio::time::timeout;
 
-use crate::fixtures::{Directory, SOON, Settings, manager, settings};
+use crate::fixtures::{Directory, Settings, WAIT_TIMEOUT, manager, settings};
 
 /// The program's side of a source without a poll interval.
 struct Store(BoxStream<'static, Result<SourceRequest>>);
 
 impl Store {
     fn new() -> (CustomSource, Self) {
-        let options = CustomSourceOptions { name: "vault".into(), timeout: 10 * SOON, ..Default::default() };
+        let options = CustomSourceOptions { name: "vault".into(), timeout: 10 * WAIT_TIMEOUT, ..Default::default() };
         let (source, requests) = CustomSource::new(options);
         (source, Self(requests.boxed()))
     }
 
     async fn request(&mut self) -> SourceRequest {
-        timeout(SOON, self.0.next()).await.expect("a load").expect("a request").expect("a request")
+        timeout(WAIT_TIMEOUT, self.0.next()).await.expect("a load").expect("a request").expect("a request")
     }
 
     async fn answer(&mut self, port: u16) {
@@ -38,8 +38,10 @@ impl Store {
 
 async fn until_current(manager: &Manager<Settings>, port: u16) {
     let is_current = || manager.last_error().is_none() && manager.age() == Some(Duration::ZERO);
-    eventually(SOON, "the port applies", async || (manager.get().server.port == port && is_current()).then_some(()))
-        .await;
+    eventually(WAIT_TIMEOUT, "the port applies", async || {
+        (manager.get().server.port == port && is_current()).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -66,7 +68,7 @@ async fn a_load_that_hangs_shows_in_age_and_last_error_before_its_timeout() {
     let manager = manager(settings("a", 80)).source(source);
     tokio::join!(manager.start_watch(), store.answer(1)).0.expect("started");
     let hanging = store.request().await;
-    let error = eventually(SOON, "an error", async || manager.last_error()).await;
+    let error = eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
     assert_eq!((error.kind(), error.key()), (ErrorKind::Unavailable, Some("vault")));
     assert!(manager.age() >= Some(Duration::from_secs(3)));
     hanging.reply(Ok(Document::default()));

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::fixtures::{HandlerCalls, SOON, Settings, manager, settings};
+use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
 
 const PREFIX: &str = "/go-core/config/app/";
 
@@ -192,14 +192,14 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     let manager = in_etcd(&client, settings("a", 1)).await;
     manager.start_watch().await.expect("watch");
     let is_current = async || (manager.age() == Some(Duration::ZERO)).then_some(());
-    gocore_etcd_tests::eventually(SOON, "the watch is connected", is_current).await;
+    gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected", is_current).await;
     assert!(manager.last_error().is_none());
     proxy.cut();
-    let error = gocore_etcd_tests::eventually(SOON, "an error", async || manager.last_error()).await;
+    let error = gocore_etcd_tests::eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
     assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("no connection"), "{error}");
     // The error counts from the request for the snapshot, the age from the last read.
     assert!(manager.age() >= Some(Duration::from_secs(1)));
     proxy.pass();
-    gocore_etcd_tests::eventually(SOON, "the watch is connected again", is_current).await;
+    gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected again", is_current).await;
     assert!(manager.last_error().is_none());
 }

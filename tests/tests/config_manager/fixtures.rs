@@ -8,7 +8,7 @@ use gocore_etcd_core::config::Manager;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-pub(crate) use gocore_etcd_tests::fixtures::SOON;
+pub(crate) use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Settings {
@@ -79,7 +79,7 @@ impl HandlerCalls {
     }
 
     pub(crate) async fn next(&self) -> String {
-        gocore_etcd_tests::eventually(SOON, "a handler is called", async || self.0.try_recv().ok()).await
+        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "a handler is called", async || self.0.try_recv().ok()).await
     }
 
     pub(crate) fn assert_no_more(&self) {

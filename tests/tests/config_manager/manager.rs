@@ -52,7 +52,7 @@ async fn a_string_without_quotes_stays_as_written_and_a_map_is_refused() {
 }
 
 #[tokio::test]
-async fn a_refused_configuration_leaves_the_old_one_in_force_and_reports_why() {
+async fn a_refused_configuration_leaves_the_old_one_active_and_reports_why() {
     let directory = Directory::with("server: {port: 1}");
     let manager = manager(settings("a", 80)).path(directory.path());
     let reported = HandlerCalls::of(&manager);
@@ -75,7 +75,7 @@ async fn a_refused_configuration_leaves_the_old_one_in_force_and_reports_why() {
     assert!(manager.last_error().is_none());
     let error = manager.write(settings("a", 0)).await.expect_err("refused");
     assert_eq!((error.kind(), directory.read().as_str()), (ErrorKind::InvalidArgument, "server: {port: 2}"));
-    assert!(manager.last_error().is_none(), "the stored configuration is in force");
+    assert!(manager.last_error().is_none(), "the stored configuration is active");
     reported.assert_no_more();
 }
 
@@ -164,7 +164,7 @@ async fn what_is_refused_and_then_reverted_leaves_no_error() {
     assert!(reported.next().await.contains("must not be 0"));
     directory.write("server: {port: 1}");
     let well = async || manager.last_error().is_none().then_some(());
-    gocore_etcd_tests::eventually(crate::fixtures::SOON, "no error any more", well).await;
+    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "no error any more", well).await;
     reported.assert_no_more();
 }
 
@@ -355,7 +355,7 @@ async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back
     assert_eq!(reported.next().await, "1 -> 2");
     source.0.may_report.add_permits(1);
     let again = async || (source.0.watches.load(Ordering::Relaxed) == 2).then_some(());
-    gocore_etcd_tests::eventually(crate::fixtures::SOON, "a new watch", again).await;
+    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "a new watch", again).await;
     reported.assert_no_more();
     assert_eq!(manager.get().server.port, 2);
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::fixtures::{Directory, SOON};
+use crate::fixtures::{Directory, WAIT_TIMEOUT};
 
 fn manager(directory: &Directory, strict: bool) -> Manager<Value> {
     Manager::new("app", json!({"port": 80, "tag": "", "labels": {}})).path(directory.path()).strict(strict)
@@ -21,7 +21,7 @@ async fn a_map_for_a_number_is_refused_during_a_watch_and_other_kinds_only_if_st
     manager.on_error(move |error| drop(send.send(error.to_string())));
     manager.start_watch().await.unwrap();
     directory.write("port: {a: 1}\n");
-    let error = timeout(SOON, errors.recv()).await.unwrap().unwrap();
+    let error = timeout(WAIT_TIMEOUT, errors.recv()).await.unwrap().unwrap();
     assert!(error.contains("port: expected a number, found a map"), "{error}");
     assert_eq!(*manager.get(), json!({"port": "80a", "tag": "1.10", "labels": {}}));
     assert!(manager.last_error().is_some());

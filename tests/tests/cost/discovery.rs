@@ -31,19 +31,19 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     let value = |n: usize| format!(r#"{{"id":"1","name":"a","address":"h:{n}"}}"#);
     other.kv().put("/go-core/services/a/1", value(0)).await.expect("put");
     let before = server.metrics().await.watchers();
-    let mut begun = Vec::new();
+    let mut started = Vec::new();
     let cost = least(&server, async || {
         let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
         watch.next().await.expect("what is there");
         view.wait_synced(1).await.expect("synced");
-        begun.push((watch, view));
+        started.push((watch, view));
     });
     assert_eq!(cost.await, (2, 0));
-    begun.truncate(1);
+    started.truncate(1);
     let watched = async || (server.metrics().await.watchers() == before + 2).then_some(());
     eventually(Duration::from_secs(5), "one watch each", watched).await;
 
-    let (watch, view) = &mut begun[0];
+    let (watch, view) = &mut started[0];
     let (mut costs, mut address) = (Vec::new(), 1..);
     for _ in 0..3 {
         let (sent, cost) = (server.metrics().await.sent_on("Watch"), Meter::open(&server).await);

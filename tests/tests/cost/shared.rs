@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use gocore_etcd_core::{LockOptions, OnceOptions};
-use gocore_etcd_tests::fixtures::SOON;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Server, eventually};
 
 use crate::{Meter, TTL, least, warm};
@@ -40,7 +40,7 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     holders.sort_by_key(|holder| holder.token());
     // Each holder's key and the session record are watched too.
     let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
-    eventually(SOON, "all waiters watch", watched).await;
+    eventually(WAIT_TIMEOUT, "all waiters watch", watched).await;
     let is_quiet = async || {
         let cost = Meter::open(&server).await;
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -49,11 +49,11 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. A waiter that wakes up but must keep
     // waiting reads twice.
     for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
-        eventually(SOON, "no client sends anything", is_quiet).await;
+        eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
         let cost = least(&server, async || {
             holders.remove(leaves).unlock().await.expect("unlock");
             holders.push(turns.recv().await.expect("the next").expect("lock"));
-            eventually(SOON, "no client sends anything", is_quiet).await;
+            eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
         });
         let (requests, proposals) = cost.await;
         assert!(requests <= most && proposals == 1, "holder {leaves}: {requests} requests, {proposals} proposals");

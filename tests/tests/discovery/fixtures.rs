@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 /// The id of the instance that ends a test.
 pub(crate) const END: &str = "zz-end";
@@ -48,7 +48,7 @@ pub(crate) fn ids(found: &Instances) -> Vec<&str> {
 
 /// The next event of a watch.
 pub(crate) async fn next(watch: &mut ServiceWatch) -> ServiceEvent {
-    timeout(SOON, watch.next()).await.expect("an event").expect("open")
+    timeout(WAIT_TIMEOUT, watch.next()).await.expect("an event").expect("open")
 }
 
 /// A consumer that applies events, and checks that each one fits the instances that it knows.
@@ -112,7 +112,8 @@ impl Churn {
         self.writer.await.expect("no panic");
         let key = format!("/go-core/services/a/{END}");
         let end = value(&instance("a", END, "h"));
-        eventually(SOON, "etcd takes writes", async || client.kv().put(key.clone(), end.clone()).await.ok()).await;
+        eventually(WAIT_TIMEOUT, "etcd takes writes", async || client.kv().put(key.clone(), end.clone()).await.ok())
+            .await;
     }
 }
 

@@ -6,17 +6,17 @@ use gocore_etcd_core::{Client, Descriptor, ErrorKind, PickOptions, ServiceView, 
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client, client_of, delete, instance, put};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, delete, instance, put};
 
 /// A view of `a` that has at least `instances` instances.
 async fn view_of(client: &Client, instances: usize) -> ServiceView {
     let view = client.service_view("a").expect("view");
-    timeout(SOON, view.wait_synced(instances)).await.expect("synced").expect("open");
+    timeout(WAIT_TIMEOUT, view.wait_synced(instances)).await.expect("synced").expect("open");
     view
 }
 
 async fn until_current(view: &ServiceView) {
-    eventually(SOON, "the view is current", async || view.age().is_zero().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the view is current", async || view.age().is_zero().then_some(())).await;
 }
 
 #[tokio::test]
@@ -33,14 +33,14 @@ async fn a_view_waits_for_its_instances_and_follows_them() {
         async move { view.wait_synced(2).await.map(|()| view.instances()) }
     });
     let mut changes = view.changes();
-    let mut next = async || timeout(SOON, changes.next()).await.expect("a change").expect("open");
+    let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("a change").expect("open");
     assert_eq!(next().await, [], "first what is there");
     let [one, other, moved] = [("1", "h:1"), ("2", "h:2"), ("1", "h:9")].map(|(id, at)| instance("a", id, at));
     put(&client, &other).await;
     assert_eq!(next().await, std::slice::from_ref(&other));
     put(&client, &one).await;
     assert_eq!(next().await, [one.clone(), other.clone()], "by id");
-    assert_eq!(timeout(SOON, two).await.expect("soon").expect("no panic").expect("open"), [one, other.clone()]);
+    assert_eq!(timeout(WAIT_TIMEOUT, two).await.expect("soon").expect("no panic").expect("open"), [one, other.clone()]);
     // Neither of these changes the instances.
     put(&client, &instance("a/b", "1", "h")).await;
     put(&client, &other).await;
@@ -63,11 +63,11 @@ async fn while_etcd_is_unavailable_the_last_instances_stay_and_age() {
     proxy.cut();
     put(&other, &two).await;
     let aged = async || (view.age() > Duration::from_millis(200)).then_some(());
-    eventually(SOON, "its age increases", aged).await;
+    eventually(WAIT_TIMEOUT, "its age increases", aged).await;
     assert_eq!((view.instances(), view.pick()), (vec![one.clone()], Some(one.clone())));
-    assert!(timeout(SOON, view.wait_synced(1)).await.expect("at once").is_ok(), "it has what it needs");
+    assert!(timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("at once").is_ok(), "it has what it needs");
     proxy.pass();
-    timeout(SOON, view.wait_synced(2)).await.expect("back").expect("open");
+    timeout(WAIT_TIMEOUT, view.wait_synced(2)).await.expect("back").expect("open");
     assert_eq!(view.instances(), [one, two]);
     until_current(&view).await;
 }
@@ -82,12 +82,12 @@ async fn a_view_ends_with_its_last_clone() {
     let clone = view.clone();
     drop(view);
     put(&client, &instance("a", "1", "h")).await;
-    timeout(SOON, clone.wait_synced(1)).await.expect("it continues").expect("open");
+    timeout(WAIT_TIMEOUT, clone.wait_synced(1)).await.expect("it continues").expect("open");
     drop(clone);
     assert_eq!(server.metrics().await.watchers(), 1, "somebody listens");
     drop(changes);
     let unwatched = async || (server.metrics().await.watchers() == 0).then_some(());
-    eventually(SOON, "the watch is cancelled", unwatched).await;
+    eventually(WAIT_TIMEOUT, "the watch is cancelled", unwatched).await;
 }
 
 #[tokio::test]
@@ -97,14 +97,14 @@ async fn a_view_keeps_its_client_alive_and_closing_wakes_its_waiters() {
     assert_eq!(client.service_view("/").expect_err("blank").kind(), ErrorKind::InvalidArgument);
     let alone = client_of(&server).await.service_view("a").expect("view");
     let view = client.service_view("a").expect("view");
-    timeout(SOON, view.wait_synced(0)).await.expect("synced").expect("open");
+    timeout(WAIT_TIMEOUT, view.wait_synced(0)).await.expect("synced").expect("open");
     let one = instance("a", "1", "h");
     put(&client, &one).await;
-    timeout(SOON, view.wait_synced(1)).await.expect("synced").expect("open");
-    timeout(SOON, alone.wait_synced(1)).await.expect("synced").expect("nothing else refers to its client");
+    timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("synced").expect("open");
+    timeout(WAIT_TIMEOUT, alone.wait_synced(1)).await.expect("synced").expect("nothing else refers to its client");
 
     let mut changes = view.changes();
-    timeout(SOON, changes.next()).await.expect("what is there").expect("open");
+    timeout(WAIT_TIMEOUT, changes.next()).await.expect("what is there").expect("open");
     let waiting = [
         tokio::spawn({
             let view = view.clone();
@@ -114,12 +114,12 @@ async fn a_view_keeps_its_client_alive_and_closing_wakes_its_waiters() {
     ];
     client.close().await.expect("close");
     for waiting in waiting {
-        let error = timeout(SOON, waiting).await.expect("ended").expect("no panic").expect_err("closed");
+        let error = timeout(WAIT_TIMEOUT, waiting).await.expect("ended").expect("no panic").expect_err("closed");
         assert_eq!((error.kind(), error.op()), (ErrorKind::Closed, "discovery.view"));
     }
     assert_eq!(client.service_view("a").expect_err("closed").kind(), ErrorKind::Closed);
     assert_eq!(view.instances(), [one], "what was known last");
-    eventually(SOON, "its age increases", async || (!view.age().is_zero()).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "its age increases", async || (!view.age().is_zero()).then_some(())).await;
 }
 
 #[tokio::test]
@@ -132,14 +132,14 @@ async fn when_all_instances_lose_etcd_a_view_keeps_them_for_the_configured_time(
     }
     let options = ViewOptions { keep_last: Duration::from_millis(500) };
     let view = client.service_view_with("a", options).expect("view");
-    timeout(SOON, view.wait_synced(3)).await.expect("synced").expect("open");
+    timeout(WAIT_TIMEOUT, view.wait_synced(3)).await.expect("synced").expect("open");
     let mut changes = view.changes();
     for one in &all {
         delete(&client, &format!("a/{}", one.id)).await;
     }
-    eventually(SOON, "all have gone", async || view.keeps_last().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "all have gone", async || view.keeps_last().then_some(())).await;
     assert_eq!(view.instances(), all);
-    while !timeout(SOON, changes.next()).await.expect("the end of it").expect("open").is_empty() {}
+    while !timeout(WAIT_TIMEOUT, changes.next()).await.expect("the end of it").expect("open").is_empty() {}
     assert!(!view.keeps_last() && view.pick().is_none());
 }
 
@@ -166,7 +166,7 @@ async fn a_reported_instance_is_back_after_a_success_or_at_another_address() {
     assert_eq!(picked(), "h:1 h:1 h:1 h:2 h:2 h:2");
     view.report_failure(&one);
     put(&client, &moved).await;
-    eventually(SOON, "it has moved", async || view.instances().contains(&moved).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has moved", async || view.instances().contains(&moved).then_some(())).await;
     view.report_failure(&one);
     assert_eq!(picked(), "h:2 h:2 h:2 h:3 h:3 h:3", "a late report of the old address");
     // The filter may use the view.

@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{Churn, Known, SOON, client, client_of, delete, instance, next, put, put_raw};
+use crate::fixtures::{Churn, Known, WAIT_TIMEOUT, client, client_of, delete, instance, next, put, put_raw};
 
 #[tokio::test]
 async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_names() {
@@ -46,7 +46,7 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
     put(&other, &stays).await;
     let churn = Churn::begin(&other);
     let (mut watch, view) = (ours.watch_service("a").expect("watch"), ours.service_view("a").expect("view"));
-    timeout(SOON, view.wait_synced(1)).await.expect("synced").expect("open");
+    timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("synced").expect("open");
     let mut known = Known::default();
     for fault in ["lost connections", "restart", "compaction"] {
         for _ in 0..50 {
@@ -65,7 +65,7 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
                     let revision = other.kv().put("/noise", "").await.ok()?;
                     etcd.clone().compact(revision, None).await.ok()
                 };
-                eventually(SOON, "compacted", compact).await;
+                eventually(WAIT_TIMEOUT, "compacted", compact).await;
                 proxy.pass();
             }
         }
@@ -74,7 +74,7 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
     known.until_end(&mut watch, &other).await;
     let stored = other.discover("a").await.expect("discover").instances;
     assert_eq!(known.instances.into_values().collect::<Vec<_>>(), stored);
-    eventually(SOON, "the view is up to date", async || (view.instances() == stored).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the view is up to date", async || (view.instances() == stored).then_some(())).await;
 }
 
 #[tokio::test]
@@ -84,9 +84,12 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
     let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
     let mut changes = view.changes();
     let reported = [
-        (timeout(SOON, watch.next()).await.expect("in time").expect_err("no permission"), "discovery.watch"),
-        (timeout(SOON, view.wait_synced(0)).await.expect("in time").expect_err("no permission"), "discovery.view"),
-        (timeout(SOON, changes.next()).await.expect("in time").expect_err("no permission"), "discovery.view"),
+        (timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect_err("no permission"), "discovery.watch"),
+        (
+            timeout(WAIT_TIMEOUT, view.wait_synced(0)).await.expect("in time").expect_err("no permission"),
+            "discovery.view",
+        ),
+        (timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time").expect_err("no permission"), "discovery.view"),
     ];
     for (error, op) in reported {
         assert_eq!((error.kind(), error.op()), (ErrorKind::PermissionDenied, op), "{error}");
@@ -96,11 +99,11 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
 
     server.grant(Permission::read_write("/go-core/").with_prefix()).await;
     let one = instance("a", "1", "h");
-    eventually(SOON, "it may write", async || client.kv().put("/go-core/noise", "").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "it may write", async || client.kv().put("/go-core/noise", "").await.ok()).await;
     put(&client, &one).await;
     assert_eq!(next(&mut watch).await.info, one);
     let synced = async || view.wait_synced(1).await.ok();
-    eventually(SOON, "the view may read too", synced).await;
+    eventually(WAIT_TIMEOUT, "the view may read too", synced).await;
     assert_eq!(view.instances(), [one]);
 }
 
@@ -113,8 +116,8 @@ async fn closing_ends_a_watch_and_bad_names_are_refused() {
     let mut watch = client.watch_service("a").expect("watch");
     let waiting = tokio::spawn(async move { watch.next().await.expect_err("nothing happens") });
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
-    eventually(SOON, "it waits", watched).await;
+    eventually(WAIT_TIMEOUT, "it waits", watched).await;
     client.close().await.expect("close");
-    assert_eq!(timeout(SOON, waiting).await.expect("ended").expect("no panic").kind(), ErrorKind::Closed);
+    assert_eq!(timeout(WAIT_TIMEOUT, waiting).await.expect("ended").expect("no panic").kind(), ErrorKind::Closed);
     assert_eq!(client.watch_service("a").expect_err("closed").kind(), ErrorKind::Closed);
 }

@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, TTL, candidates, client_of, put, state, until_candidates, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, state, until_candidates, until_leading};
 
 const WAITING: CandidacyState = CandidacyState::Waiting { place: None };
 
@@ -137,15 +137,15 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
         assert_eq!(state(candidacy).await, CandidacyState::Lost);
         assert!(!candidacy.is_leader());
     }
-    let mut begun = ours.candidacy("begun", "me", TTL).expect("it begins while etcd is unavailable");
-    assert_eq!(state(&mut begun).await, WAITING);
+    let mut started = ours.candidacy("begun", "me", TTL).expect("it begins while etcd is unavailable");
+    assert_eq!(state(&mut started).await, WAITING);
     let abandoned = ours.candidacy("given up", "me", TTL).expect("it begins too");
     abandoned.resign().await.expect("there is nothing to resign, so nothing asks etcd");
     etcd.kv_client().delete("/go-core/elections/other/x", None).await.expect("delete");
     proxy.pass();
     assert!(until_leading(&mut leads).await > first);
     until_leading(&mut waits).await;
-    until_leading(&mut begun).await;
+    until_leading(&mut started).await;
 }
 
 #[tokio::test]
@@ -163,7 +163,7 @@ async fn closing_the_client_ends_a_candidacy_with_closed() {
         assert_eq!(candidacy.changed().await.expect_err("ended").kind(), ErrorKind::Closed);
     }
     let has_no_leader = async || other.leader("k").await.expect("leader").is_none().then_some(());
-    eventually(SOON, "everything was released", has_no_leader).await;
+    eventually(WAIT_TIMEOUT, "everything was released", has_no_leader).await;
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use gocore_etcd_tests::eventually;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of, keys};
+pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, keys};
 
 /// Much longer than every timeout here, so that nothing happens because a lease expires.
 pub(crate) const TTL: Duration = Duration::from_secs(30);
@@ -21,7 +21,7 @@ pub(crate) fn campaigning(client: &Client, key: &str, identity: &str, ttl: Durat
 
 /// The result of a campaigning task.
 pub(crate) async fn outcome(campaigning: JoinHandle<Result<Leadership>>) -> Result<Leadership> {
-    timeout(SOON, campaigning).await.expect("the campaign ends").expect("no panic")
+    timeout(WAIT_TIMEOUT, campaigning).await.expect("the campaign ends").expect("no panic")
 }
 
 /// The keys of an election's candidates below the default prefix, in order of arrival.
@@ -32,7 +32,7 @@ pub(crate) async fn candidates(etcd: &etcd_client::Client, key: &str) -> Vec<Str
 /// Waits until an election has `count` candidates.
 pub(crate) async fn until_candidates(etcd: &etcd_client::Client, key: &str, count: usize) {
     let what = format!("{count} candidates for {key}");
-    eventually(SOON, &what, async || (candidates(etcd, key).await.len() == count).then_some(())).await;
+    eventually(WAIT_TIMEOUT, &what, async || (candidates(etcd, key).await.len() == count).then_some(())).await;
 }
 
 /// Puts a key with a plain client, under `lease` unless it is 0.
@@ -43,7 +43,7 @@ pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, val
 
 /// The next leader that an observer sees. None means that there is no leader.
 pub(crate) async fn seen(observation: &mut Observation) -> Option<Leader> {
-    timeout(SOON, observation.next()).await.expect("a change").expect("a leader or none")
+    timeout(WAIT_TIMEOUT, observation.next()).await.expect("a change").expect("a leader or none")
 }
 
 /// Like [`seen`], without the revision of the last write.
@@ -53,7 +53,7 @@ pub(crate) async fn seen_pair(observation: &mut Observation) -> Option<(i64, Str
 
 /// The next state of a candidacy.
 pub(crate) async fn state(candidacy: &mut Candidacy) -> CandidacyState {
-    timeout(SOON, candidacy.changed()).await.expect("a change").expect("a state")
+    timeout(WAIT_TIMEOUT, candidacy.changed()).await.expect("a change").expect("a state")
 }
 
 /// Waits until a candidacy leads, and returns the fencing token.

@@ -9,7 +9,9 @@ use gocore_etcd_tests::history::History;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, TTL, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates};
+use crate::fixtures::{
+    TTL, WAIT_TIMEOUT, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates,
+};
 
 #[tokio::test]
 async fn an_observer_sees_no_leader_then_each_leader_then_no_leader() {
@@ -41,7 +43,7 @@ async fn an_observer_reports_whether_it_is_current() {
     assert!(!observation.is_current(), "it has seen nothing");
     assert!(seen(&mut observation).await.is_some() && observation.is_current());
     let becomes = async |current| {
-        eventually(SOON, "noticed", async || (observation.is_current() == current).then_some(())).await;
+        eventually(WAIT_TIMEOUT, "noticed", async || (observation.is_current() == current).then_some(())).await;
     };
     proxy.cut();
     becomes(false).await;
@@ -59,7 +61,7 @@ async fn an_identity_that_is_not_utf8_is_malformed_and_later_changes_are_seen() 
     let waiting = campaigning(&ours, "k", "me", TTL);
     until_candidates(&etcd, "k", 2).await;
     let mut observation = ours.observe("k").expect("observe");
-    let observed = timeout(SOON, observation.next()).await.expect("in time");
+    let observed = timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time");
     for error in [observed.expect_err("not UTF-8"), ours.leader("k").await.expect_err("not UTF-8")] {
         assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/elections/k/x")));
     }

@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of_user;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, TTL, seen, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, seen, until_leading};
 
 #[tokio::test]
 async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_is_granted() {
@@ -20,7 +20,7 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
 
     denied(client.campaign("k", "me", TTL).await.expect_err("campaign"));
     denied(client.leader("k").await.expect_err("leader"));
-    denied(timeout(SOON, observation.next()).await.expect("in time").expect_err("observe"));
+    denied(timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect_err("observe"));
     assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "reported once");
     let mut reported = Vec::new();
     while let Ok(news) = timeout(Duration::from_millis(500), candidacy.changed()).await {

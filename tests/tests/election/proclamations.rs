@@ -7,7 +7,7 @@ use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::sleep;
 
-use crate::fixtures::{SOON, TTL, candidates, client_of, put, seen_pair};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, seen_pair};
 
 #[tokio::test]
 async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_lease() {
@@ -71,7 +71,7 @@ async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_ne
     let leadership = ours.campaign("k", "first", TTL).await.expect("campaign");
     let until = async |identity| {
         let leads = async || (other.leader("k").await.ok()??.identity == identity).then_some(());
-        eventually(SOON, "the proclamation has arrived", leads).await;
+        eventually(WAIT_TIMEOUT, "the proclamation has arrived", leads).await;
     };
     proxy.hold_answers();
     let (proclaimed, ()) = tokio::join!(leadership.proclaim("second"), async {
@@ -89,7 +89,7 @@ async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_ne
     until("third").await;
     proxy.drop_connections();
     proxy.pass();
-    eventually(SOON, "the next proclamation", async || leadership.proclaim("fourth").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "the next proclamation", async || leadership.proclaim("fourth").await.ok()).await;
     until("fourth").await;
     assert!(leadership.is_leader());
 }

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, TTL, campaigning, candidates, client_of, outcome, until_candidates};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, campaigning, candidates, client_of, outcome, until_candidates};
 
 /// Counts running work until it is dropped.
 struct Running(Arc<AtomicU32>);
@@ -48,7 +48,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
             ControlFlow::Continue(())
         }
     });
-    assert_eq!(timeout(SOON, run).await.expect("ends").expect("run"), "done");
+    assert_eq!(timeout(WAIT_TIMEOUT, run).await.expect("ends").expect("run"), "done");
     assert!(turns[1] > turns[0] + 1, "another has led in between: {turns:?}");
     assert_eq!(candidates(&etcd, "k").await, Vec::<String>::new(), "resigned");
 }
@@ -57,15 +57,15 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
 async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_client_closes() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let (begun, mut begins) = mpsc::unbounded_channel();
+    let (started, mut begins) = mpsc::unbounded_channel();
     let running = Arc::new(AtomicU32::new(0));
     let run = |key: &'static str| {
-        let (ours, begun, running) = (ours.clone(), begun.clone(), running.clone());
+        let (ours, started, running) = (ours.clone(), started.clone(), running.clone());
         tokio::spawn(async move {
             let work = |leadership: Arc<Leadership>| {
-                let (begun, running) = (begun.clone(), Running::start(&running));
+                let (started, running) = (started.clone(), Running::start(&running));
                 async move {
-                    begun.send(leadership.token()).expect("the test continues");
+                    started.send(leadership.token()).expect("the test continues");
                     let _running = running;
                     std::future::pending::<ControlFlow<()>>().await
                 }
@@ -76,20 +76,21 @@ async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_cli
     let task = run("k");
     let mut last = 0;
     for round in 0..3 {
-        let token = timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
+        let token = timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
         assert!(token > last && running.load(Ordering::SeqCst) == 1, "round {round}");
         last = token;
         etcd.kv_client().delete(candidates(&etcd, "k").await[0].as_str(), None).await.expect("delete");
     }
-    timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
+    timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
     task.abort();
     until_candidates(&etcd, "k", 0).await;
-    eventually(SOON, "the work was dropped", async || (running.load(Ordering::SeqCst) == 0).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the work was dropped", async || (running.load(Ordering::SeqCst) == 0).then_some(()))
+        .await;
 
     let task = run("closed");
-    timeout(SOON, begins.recv()).await.expect("begun").expect("the work continues");
+    timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
     ours.close().await.expect("close");
-    let ended = timeout(SOON, task).await.expect("ends").expect("no panic");
+    let ended = timeout(WAIT_TIMEOUT, task).await.expect("ends").expect("no panic");
     assert_eq!(ended.expect_err("closed").kind(), ErrorKind::Closed);
     assert_eq!(running.load(Ordering::SeqCst), 0);
 }
@@ -103,7 +104,7 @@ async fn work_that_resigns_by_itself_is_not_stopped() {
         tokio::time::sleep(Duration::from_millis(50)).await;
         ControlFlow::Break(leadership.is_leader())
     });
-    assert!(!timeout(SOON, done).await.expect("ends").expect("run"));
+    assert!(!timeout(WAIT_TIMEOUT, done).await.expect("ends").expect("run"));
 }
 
 #[tokio::test]
@@ -129,13 +130,13 @@ async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() 
     let heal = async {
         let released =
             async || kept.lock().expect("not poisoned").first().is_some_and(|first| !first.is_leader()).then_some(());
-        eventually(SOON, "it resigns", released).await;
+        eventually(WAIT_TIMEOUT, "it resigns", released).await;
         tokio::time::sleep(Duration::from_millis(700)).await;
         proxy.pass();
         std::future::pending().await
     };
     tokio::select! {
-        ended = timeout(SOON, twice) => ended.expect("it leads again").expect("run"),
+        ended = timeout(WAIT_TIMEOUT, twice) => ended.expect("it leads again").expect("run"),
         () = heal => {}
     }
 }
@@ -157,7 +158,7 @@ async fn an_error_of_the_work_resigns_and_is_returned_unless_the_leadership_was_
             Ok::<_, Box<dyn std::error::Error>>(ControlFlow::Break("no number".parse::<u32>()?))
         }
     });
-    let error = timeout(SOON, Box::pin(run)).await.expect("ends").expect_err("the work's own");
+    let error = timeout(WAIT_TIMEOUT, Box::pin(run)).await.expect("ends").expect_err("the work's own");
     assert!(error.is::<std::num::ParseIntError>(), "{error}");
     assert_eq!((turns, candidates(&etcd, "k").await), (2, vec![]), "restarted once, and resigned");
     let refused = ours.run_as_leader_fallible("", "me", TTL, async |_| Ok(ControlFlow::Break(())));

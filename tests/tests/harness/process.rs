@@ -66,9 +66,9 @@ async fn nothing_is_left_behind_when_the_test_process_is_killed() {
     let address = started.body["endpoint"].as_str().unwrap();
     std::net::TcpStream::connect(address).expect("it runs");
     agent.kill();
-    let begun = Instant::now();
+    let started = Instant::now();
     while std::net::TcpStream::connect(address).is_ok() {
-        assert!(begun.elapsed() < LONG, "the server outlived its test process");
+        assert!(started.elapsed() < LONG, "the server outlived its test process");
         std::thread::yield_now();
     }
 }

@@ -135,14 +135,14 @@ async fn a_delay_is_kept_in_both_directions() {
     let proxy = echo().await;
     let mut stream = connect(&proxy).await;
     proxy.delay(Duration::from_millis(100));
-    let begun = Instant::now();
+    let started = Instant::now();
     for byte in 0..10 {
         send(&mut stream, byte).await;
     }
     for byte in 0..10 {
         receive(&mut stream, byte).await;
     }
-    let took = begun.elapsed();
+    let took = started.elapsed();
     assert!(took >= Duration::from_millis(200), "{took:?}");
     assert!(took < Duration::from_millis(1500), "bytes are in transit together: {took:?}");
 }

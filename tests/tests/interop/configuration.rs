@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::runner::{self, Pair, SOON, Scenario, answer, ask, is_go, settled};
+use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, answer, ask, is_go, settled};
 
 const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),
@@ -117,14 +117,14 @@ async fn watched(pair: Pair) {
     }
     let mut reported = 0;
     while reported < last {
-        let seen = flat(&second.expect("config", SOON).await.body["document"]);
+        let seen = flat(&second.expect("config", WAIT_TIMEOUT).await.body["document"]);
         let n = (reported..=last).find(|n| seen == flat(&document(*n).into()));
         reported = n.unwrap_or_else(|| panic!("after document {reported} it reports {seen:?}"));
     }
 }
 
 async fn changed(agent: &mut Agent, old: &str, new: &str) {
-    let changed = agent.expect("changed", SOON).await.body;
+    let changed = agent.expect("changed", WAIT_TIMEOUT).await.body;
     assert_eq!((&changed["old"], &changed["new"]), (&json!(old), &json!(new)));
 }
 
@@ -144,7 +144,7 @@ async fn layered(pair: Pair) {
     changed(&mut second, "greeting file, port 81", "greeting \"yes\", port 82").await;
     save(&mut first, r#"{"port": 70000}"#).await;
     if !is_go(pair.second) {
-        second.expect("refused", SOON).await;
+        second.expect("refused", WAIT_TIMEOUT).await;
     }
     save(&mut first, r#"{"port": 83}"#).await;
     changed(&mut second, "greeting \"yes\", port 82", "greeting file, port 83").await;

@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |pair| in_turn(pair).boxed_local()),
@@ -33,7 +33,7 @@ async fn leader(agent: &mut Agent) -> Value {
 
 /// The next leader that the observer reports.
 async fn observed(observer: &mut Agent) -> Value {
-    observer.expect("observed", SOON).await.body["identity"].clone()
+    observer.expect("observed", WAIT_TIMEOUT).await.body["identity"].clone()
 }
 
 /// Each candidate leads after its predecessor has resigned. An observer reports each leader, and a query returns it.
@@ -53,7 +53,7 @@ async fn in_turn(pair: Pair) {
     }
     let mut resigned = Duration::ZERO;
     for (agent, identity) in agents.iter_mut().zip(identities) {
-        let leading = agent.expect("leading", SOON).await;
+        let leading = agent.expect("leading", WAIT_TIMEOUT).await;
         assert_eq!(leading.body["identity"], identity);
         assert!(fixtures::at(&leading) > resigned, "it led before the one before had resigned");
         assert_eq!(observed(&mut observer).await, identity);
@@ -68,7 +68,7 @@ async fn in_turn(pair: Pair) {
 async fn leader_killed(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     campaign(&mut first, "first", SHORT);
-    first.expect("leading", SOON).await;
+    first.expect("leading", WAIT_TIMEOUT).await;
     campaign(&mut second, "second", LONG_TTL);
     pair.until_keys("elections/k", 2).await;
     let killed = clock::boottime();
@@ -82,7 +82,7 @@ async fn leader_killed(pair: Pair) {
 async fn key_deleted(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     campaign(&mut first, "first", LONG_TTL);
-    let key = first.expect("leading", SOON).await;
+    let key = first.expect("leading", WAIT_TIMEOUT).await;
     assert!(key.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
     ask(&mut first, json!({"do": "observe", "key": "k"}));
     assert_eq!(observed(&mut first).await, "first");
@@ -92,11 +92,11 @@ async fn key_deleted(pair: Pair) {
     let etcd = pair.server.client().await;
     let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);
     etcd.kv_client().delete(oldest, None).await.expect("a deletion");
-    second.expect("leading", SOON).await;
+    second.expect("leading", WAIT_TIMEOUT).await;
     assert_eq!((observed(&mut first).await, leader(&mut first).await), (json!("second"), json!("second")));
     if !is_go(pair.first) {
         // The observer may see the next leader before the leader itself notices its loss.
-        first.expect("lost", SOON).await;
+        first.expect("lost", WAIT_TIMEOUT).await;
     }
     let leads = answer(&mut first, json!({"do": "is_leader"}), "leads").await.body["leads"].clone();
 

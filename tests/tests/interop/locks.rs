@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |pair| in_turn(pair).boxed_local()),
@@ -37,7 +37,7 @@ async fn unlock(agent: &mut Agent) {
 async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Agent {
     let mut waiter = pair.start(pair.second).await;
     ask_lock(holder, ttl);
-    holder.expect("acquired", SOON).await;
+    holder.expect("acquired", WAIT_TIMEOUT).await;
     ask_lock(&mut waiter, LONG_TTL);
     pair.until_keys("locks/k", 2).await;
     waiter
@@ -46,7 +46,7 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
 /// Waits until the program has the lock, which another one released at `released`, and unlocks it. Returns the time
 /// just before the unlock.
 async fn acquired_and_released(agent: &mut Agent, released: Duration) -> Duration {
-    let acquired = fixtures::at(&agent.expect("acquired", SOON).await);
+    let acquired = fixtures::at(&agent.expect("acquired", WAIT_TIMEOUT).await);
     assert!(acquired > released, "acquired before the one before had released it");
     let released = clock::boottime();
     unlock(agent).await;
@@ -76,7 +76,7 @@ async fn in_turn(pair: Pair) {
         ask(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": counter, "turns": turns}));
     }
     for agent in &mut agents {
-        agent.expect("counted", SOON).await;
+        agent.expect("counted", WAIT_TIMEOUT).await;
     }
     let etcd = pair.server.client().await;
     let sum = etcd.kv_client().get(counter, None).await.expect("a read");
@@ -97,7 +97,7 @@ async fn tries(pair: Pair) {
         assert!(is_go(program) || writes == 0, "a try wrote into the queue");
     }
     unlock(&mut holder).await;
-    waiter.expect("acquired", SOON).await;
+    waiter.expect("acquired", WAIT_TIMEOUT).await;
 }
 
 async fn revision(pair: &Pair) -> i64 {
@@ -115,8 +115,11 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
     let queue = format!("{}/locks/", pair.prefix);
     let mut writes = 0;
     loop {
-        let message =
-            timeout(SOON, watch.message()).await.expect("soon").expect("the watch continues").expect("a message");
+        let message = timeout(WAIT_TIMEOUT, watch.message())
+            .await
+            .expect("soon")
+            .expect("the watch continues")
+            .expect("a message");
         for key in message.events().iter().filter_map(|event| event.kv()).map(|kv| kv.key()) {
             if key == marker.as_bytes() {
                 return writes;
@@ -190,7 +193,7 @@ async fn two_of_one_client(pair: Pair) {
         if is_go(pair.first) {
             released = acquired_and_released(agent, released).await;
         }
-        let (lock, acquired) = timeout(SOON, ours).await.expect("its turn comes").expect("no panic");
+        let (lock, acquired) = timeout(WAIT_TIMEOUT, ours).await.expect("its turn comes").expect("no panic");
         assert!(acquired > released && lock.is_held() && lock.token() > token);
         (token, released) = (lock.token(), clock::boottime());
         lock.unlock().await.expect("unlock");

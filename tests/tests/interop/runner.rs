@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 /// The timeout for things that normally happen at once, on a machine that is busy with other tests.
-pub(crate) const SOON: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A TTL that does not expire while a scenario runs.
 pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 /// A short TTL, for scenarios that wait until it has expired.
@@ -54,7 +54,7 @@ impl Pair {
     pub(crate) async fn start_at(&self, program: &Program, endpoint: String) -> Agent {
         let mut agent = program.start(&self.prefix, &[endpoint]);
         self.output.lock().unwrap_or_else(PoisonError::into_inner).push((program.language, agent.last_lines()));
-        agent.expect("connected", SOON).await;
+        agent.expect("connected", WAIT_TIMEOUT).await;
         agent
     }
 
@@ -62,7 +62,7 @@ impl Pair {
     pub(crate) async fn until_keys(&self, directory: &str, count: usize) {
         let (etcd, directory) = (self.server.client().await, format!("{}/{directory}/", self.prefix));
         let has_count = async || (fixtures::keys(&etcd, &directory).await.len() == count).then_some(());
-        eventually(SOON, &format!("{count} keys below {directory}"), has_count).await;
+        eventually(WAIT_TIMEOUT, &format!("{count} keys below {directory}"), has_count).await;
     }
 
     /// The program that uses this library.
@@ -90,7 +90,7 @@ pub(crate) fn ask(agent: &mut Agent, command: Value) {
 /// Gives an agent a command and waits for its response.
 pub(crate) async fn answer(agent: &mut Agent, command: Value, event: &str) -> Event {
     ask(agent, command);
-    agent.expect(event, SOON).await
+    agent.expect(event, WAIT_TIMEOUT).await
 }
 
 /// Waits until an agent has executed all earlier commands.

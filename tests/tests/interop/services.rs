@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, SOON, Scenario, answer, ask, is_go, settled};
+use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go, settled};
 
 const SCENARIOS: &[Scenario] = &[
     ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),
@@ -52,7 +52,7 @@ async fn lifecycle(pair: Pair) {
         if let Some((command, done)) = step {
             answer(&mut first, command, done).await;
         }
-        let seen = second.expect("service", SOON).await.body;
+        let seen = second.expect("service", WAIT_TIMEOUT).await.body;
         assert_eq!((&seen["type"], &seen["id"]), (&json!(kind), &json!("one")));
         assert_eq!((&seen["address"], &seen["metadata"]), (&json!(address), &json!(tags)));
         let left = if kind == "removed" { String::new() } else { format!("one={address}{tags}") };

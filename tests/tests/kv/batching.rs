@@ -14,10 +14,10 @@ use crate::fixtures::{client_of, server_and_client};
 const MAX_GETS: usize = 32;
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-type Got = Result<Option<KeyValue>, Error>;
+type GetResult = Result<Option<KeyValue>, Error>;
 
 /// Starts `many` gets at the same time. The first key does not exist.
-fn start_gets(kv: &Kv, many: usize) -> JoinSet<(usize, Got)> {
+fn start_gets(kv: &Kv, many: usize) -> JoinSet<(usize, GetResult)> {
     let get = |number| {
         let kv = kv.clone();
         async move { (number, kv.get(format!("/k{number}")).await) }
@@ -32,7 +32,7 @@ async fn with_keys(client: &Client, many: usize) {
 }
 
 /// Checks that each get has its own response.
-async fn all_answered(gets: JoinSet<(usize, Got)>) {
+async fn all_answered(gets: JoinSet<(usize, GetResult)>) {
     for (number, got) in gets.join_all().await {
         let value = got.unwrap_or_else(|error| panic!("{number}: {error}")).map(|kv| kv.value);
         assert_eq!(value, (number > 0).then(|| number.to_string().into_bytes()));

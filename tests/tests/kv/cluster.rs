@@ -7,7 +7,7 @@ use gocore_etcd_core::{ErrorKind, Range};
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
 
-use crate::fixtures::{SOON, client_of, fails, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, server_and_client};
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 
@@ -30,7 +30,7 @@ async fn each_member_reports_its_own_status_also_without_a_quorum() {
         let leader = all.iter().find(|status| status.is_leader)?.member.id;
         all.iter().all(|status| status.leader == leader).then_some(all)
     };
-    for (status, member) in eventually(SOON, "all know one leader", settled).await.iter().zip(&members) {
+    for (status, member) in eventually(WAIT_TIMEOUT, "all know one leader", settled).await.iter().zip(&members) {
         assert_eq!((&status.member, &status.error, status.is_leader), (member, &None, status.leader == member.id));
         assert!(status.version.starts_with("3.") && status.db_size >= status.db_size_in_use, "{status:?}");
         assert!(status.db_size_in_use > 0 && status.revision > 0 && status.alarms.is_empty(), "{status:?}");
@@ -118,11 +118,11 @@ async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
     let client = client([proxy.endpoint()]).await;
     proxy.hold_answers();
     let lose = async {
-        eventually(SOON, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
+        eventually(WAIT_TIMEOUT, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
         proxy.drop_connections();
         proxy.pass();
     };
-    let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), SOON), lose);
+    let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), WAIT_TIMEOUT), lose);
     assert!(result.expect_err("no response").maybe_applied());
     assert_eq!(direct.kv().get("/k").await.expect("get").expect("written").version, 1);
 }

@@ -7,7 +7,7 @@ use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client_of, names, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, names, server_and_client};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// How much later than its deadline a call may end on a busy machine.
@@ -70,7 +70,7 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     let never = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
     assert!(!never.maybe_applied() && never.is_retryable(), "{never}");
-    let waits = client.kv().with_timeout(SOON);
+    let waits = client.kv().with_timeout(WAIT_TIMEOUT);
     let (put, ()) = tokio::join!(waits.put("/k", "waited"), server.restart());
     put.expect("it waited for the server");
     assert_eq!(client.kv().get("/k").await.expect("get").expect("there").version, 1, "once");
@@ -86,11 +86,11 @@ async fn unanswered<T>(
     let before = answers().await;
     proxy.hold_answers();
     let breaking = async {
-        eventually(SOON, "etcd has answered", async || (answers().await > before).then_some(())).await;
+        eventually(WAIT_TIMEOUT, "etcd has answered", async || (answers().await > before).then_some(())).await;
         proxy.drop_connections();
         proxy.pass();
     };
-    timeout(2 * SOON, async { tokio::join!(call, breaking).0 }).await.expect("it ends")
+    timeout(2 * WAIT_TIMEOUT, async { tokio::join!(call, breaking).0 }).await.expect("it ends")
 }
 
 #[tokio::test]

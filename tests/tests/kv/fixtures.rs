@@ -3,7 +3,7 @@
 use gocore_etcd_core::{Client, Error, ErrorKind, Listing, Result};
 use gocore_etcd_tests::Server;
 
-pub(crate) use gocore_etcd_tests::fixtures::{SOON, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 
 /// A server, and a client of our library with a direct connection to it.
 pub(crate) async fn server_and_client() -> (Server, Client) {

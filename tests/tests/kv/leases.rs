@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, LossReason};
-use gocore_etcd_tests::fixtures::{SOON, client_of};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
@@ -34,14 +34,14 @@ async fn a_revoked_lease_is_lost_and_one_that_is_dropped_or_whose_client_closes_
     let lease = client.lease(TTL).await.expect("lease");
     etcd.lease_client().revoke(lease.id()).await.expect("revoke");
     assert_eq!(lease.loss_reason(), None);
-    assert!(timeout(SOON, lease.loss()).await.expect("noticed"), "lost");
+    assert!(timeout(WAIT_TIMEOUT, lease.loss()).await.expect("noticed"), "lost");
     assert_eq!(lease.loss_reason(), Some(LossReason::Deleted));
     lease.release().await.expect("it is gone");
     drop(client.lease(Duration::from_secs(60)).await.expect("lease"));
-    eventually(SOON, "the dropped one is revoked", none_left).await;
+    eventually(WAIT_TIMEOUT, "the dropped one is revoked", none_left).await;
     let lease = client.lease(Duration::from_secs(60)).await.expect("lease");
     client.close().await.expect("close");
-    eventually(SOON, "closing has revoked it", none_left).await;
+    eventually(WAIT_TIMEOUT, "closing has revoked it", none_left).await;
     assert!(!lease.loss().await && !lease.is_alive());
 }
 
@@ -58,5 +58,5 @@ async fn a_lease_that_ends_in_an_outage_longer_than_its_ttl_is_revoked_afterward
     tokio::time::sleep(TTL * 2).await;
     server.restart().await;
     let revoked = async || (server.metrics().await.requests_of("LeaseRevoke") > 0).then_some(());
-    eventually(SOON, "the lease is revoked", revoked).await;
+    eventually(WAIT_TIMEOUT, "the lease is revoked", revoked).await;
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::eventually;
 
-use crate::fixtures::{SOON, client_of, fails, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, server_and_client};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -46,7 +46,7 @@ async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
         assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT);
         leases.time_to_live(left, false).await.expect("read").is_none().then_some(())
     };
-    eventually(SOON, "the lease that is not renewed has expired", ended).await;
+    eventually(WAIT_TIMEOUT, "the lease that is not renewed has expired", ended).await;
     assert!(leases.time_to_live(renewed, false).await.expect("read").is_some());
     drop((server, client));
 }

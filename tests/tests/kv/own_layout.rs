@@ -7,12 +7,12 @@ use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationSta
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{SOON, client_of, fails, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, names, server_and_client, with_keys};
 
 const LONG: Duration = Duration::from_secs(60);
 
 async fn until_shown(view: &KvView, wanted: &[&str]) {
-    eventually(SOON, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
 }
 
 #[tokio::test]
@@ -26,7 +26,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
     other.leases().revoke(worker.lease_id()).await.expect("as if it had expired");
     let (updated, ()) = tokio::join!(worker.update("busy"), async { proxy.pass() });
     drop(updated);
-    assert_eq!(other.kv().wait_for(key.clone(), SOON).await.expect("it is back").value, b"busy");
+    assert_eq!(other.kv().wait_for(key.clone(), WAIT_TIMEOUT).await.expect("it is back").value, b"busy");
     ours.close().await.expect("close");
     assert_eq!((other.kv().get(key).await.expect("get"), worker.state()), (None, RegistrationState::Deregistered));
 }
@@ -38,7 +38,8 @@ async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_va
     let older = ours.kv().publish("/a", "s3cret", LONG).await.expect("publish");
     let refused = other.publish_with("/a", "other", LONG, exclusive).await.expect_err("the key exists");
     let newer = other.publish("/a", "s3cret too", LONG).await.expect("publish");
-    eventually(SOON, "the conflict", async || (older.state() == RegistrationState::Conflict).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the conflict", async || (older.state() == RegistrationState::Conflict).then_some(()))
+        .await;
     let lost = older.update("mine").await.expect_err("the key is the other's");
     assert_eq!([refused.kind(), lost.kind()], [ErrorKind::AlreadyExists, ErrorKind::Conflict]);
     assert!(!format!("{refused} {lost} {newer:?}").contains("s3cret"));
@@ -64,14 +65,14 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     assert_eq!((view.get("/w/1").expect("shown").value, view.get("/x"), view.len()), (b"new".to_vec(), None, 2));
 
     proxy.cut();
-    eventually(SOON, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
     other.kv().delete("/w/1").await.expect("delete");
     let last = with_keys(&other, &["/w/3", "/x"]).await[1];
     server.client().await.kv_client().compact(last, None).await.expect("compact");
     assert_eq!(names(&view.list()), ["/w/1", "/w/2"]);
     proxy.pass();
     until_shown(&view, &["/w/2", "/w/3"]).await;
-    eventually(SOON, "it is current", async || view.age().is_zero().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
     fails(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
     ours.close().await.expect("close");
     fails(ErrorKind::Closed, view.wait_synced(5).await);
@@ -88,14 +89,14 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
     }
     let lease = ours.lease(LONG).await.expect("lease");
     let creating = async {
-        eventually(SOON, "the watch", async || (!ours.status().watches.is_empty()).then_some(())).await;
+        eventually(WAIT_TIMEOUT, "the watch", async || (!ours.status().watches.is_empty()).then_some(())).await;
         join_all((0..10).map(|n| kv.put_if_absent("/ready", n.to_string(), lease.id()))).await
     };
     let (awaited, created) = tokio::join!(kv.wait_for("/ready", Duration::MAX), creating);
     let awaited = awaited.expect("it has appeared");
     let revisions: Vec<i64> = created.into_iter().filter_map(|result| result.expect("no error")).collect();
     assert_eq!((revisions, awaited.lease), (vec![awaited.mod_revision], lease.id()));
-    assert_eq!(kv.wait_for("/ready", SOON).await.expect("it exists"), awaited);
+    assert_eq!(kv.wait_for("/ready", WAIT_TIMEOUT).await.expect("it exists"), awaited);
     let (closed, _) = tokio::join!(kv.wait_for("/never", Duration::MAX), ours.close());
     fails(ErrorKind::Closed, closed);
 }
@@ -104,7 +105,7 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
 async fn waiting_for_keys_without_permission_fails() {
     let server = Server::restricted().await;
     let kv = client_of_user(&server).await.kv();
-    fails(ErrorKind::PermissionDenied, kv.wait_for("/foreign", SOON).await);
+    fails(ErrorKind::PermissionDenied, kv.wait_for("/foreign", WAIT_TIMEOUT).await);
     fails(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);
     assert_eq!(kv.publish("/foreign", "", LONG).await.expect_err("denied").kind(), ErrorKind::PermissionDenied);
 }

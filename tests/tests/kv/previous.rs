@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::fixtures::{SOON, fails, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, fails, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {
@@ -12,7 +12,7 @@ async fn a_put_returns_the_key_as_it_was_before() {
     assert_eq!(created.prev_kv, None, "it did not exist");
     let before = kv.get("/k").await.expect("get");
     assert_eq!(before.as_ref().map(|kv| kv.mod_revision), Some(created.revision));
-    let lease = client.leases().grant(SOON).await.expect("grant");
+    let lease = client.leases().grant(WAIT_TIMEOUT).await.expect("grant");
     let changed = kv.put_with_prev("/k", "two", lease).await.expect("put");
     assert_eq!(changed.prev_kv, before);
     let now = kv.get("/k").await.expect("get").expect("there");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Cluster;
 use serde_json::json;
 
-use crate::fixtures::{SOON, agent, ask, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, ask, programs};
 
 const TTL: Duration = Duration::from_secs(20);
 const TURNS: usize = 20;
@@ -27,8 +27,8 @@ async fn programs_in_every_language_at_different_members_lose_no_update() {
     for agent in &mut agents {
         agent.expect("counted", Duration::from_secs(180)).await;
         ask(agent, json!({"do": "close"}));
-        agent.expect("closed", SOON).await;
-        assert!(agent.wait(SOON).await.success());
+        agent.expect("closed", WAIT_TIMEOUT).await;
+        assert!(agent.wait(WAIT_TIMEOUT).await.success());
     }
     let answer = cluster.client(0).await.kv_client().get("/counter", None).await.expect("get");
     let sum = answer.kvs().first().expect("counted").value_str().expect("a number");

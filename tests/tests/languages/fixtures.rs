@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Agent, not_run};
 use serde_json::{Value, json};
 
 /// The timeout for things that normally happen at once, on a machine that is busy with other tests.
-pub(crate) const SOON: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The agent programs, one per language, built once for all tests of this process.
 pub(crate) fn programs() -> &'static [Program] {
@@ -28,7 +28,7 @@ pub(crate) fn programs() -> &'static [Program] {
 /// Starts an agent, which uses the library in its own process.
 pub(crate) async fn agent(program: &Program, prefix: &str, endpoints: &[String]) -> Agent {
     let mut agent = program.start(prefix, endpoints);
-    agent.expect("connected", SOON).await;
+    agent.expect("connected", WAIT_TIMEOUT).await;
     agent
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn ask_lock(agent: &mut Agent, ttl: Duration) {
 /// Whether an agent reports that it holds its lock.
 pub(crate) async fn is_held(holder: &mut Agent) -> bool {
     ask(holder, json!({"do": "is_held"}));
-    reports_held(&holder.expect("held", SOON).await)
+    reports_held(&holder.expect("held", WAIT_TIMEOUT).await)
 }
 
 pub(crate) fn reports_held(event: &Event) -> bool {

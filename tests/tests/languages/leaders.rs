@@ -71,9 +71,9 @@ impl Candidate {
 
 /// When each leader believed that it led, by fencing token: its identity, the start and the end.
 #[derive(Debug, Default)]
-struct Beliefs(BTreeMap<i64, (String, u64, u64)>);
+struct ClaimedTerms(BTreeMap<i64, (String, u64, u64)>);
 
-impl Beliefs {
+impl ClaimedTerms {
     async fn take(&mut self, candidate: &mut Candidate) {
         while let Ok(Some(event)) = timeout(Duration::from_millis(20), candidate.agent.next()).await {
             let number = |field: &str| event.body[field].as_u64().expect("a number");
@@ -145,7 +145,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
         candidates.push(Candidate::begin(&cluster, program, 0).await);
     }
 
-    let (mut beliefs, mut next_faults) = (Beliefs::default(), Vec::new());
+    let (mut claimed_terms, mut next_faults) = (ClaimedTerms::default(), Vec::new());
     for round in 0..seed::faults(FAULTS.len() as u32) {
         if next_faults.is_empty() {
             next_faults = FAULTS.to_vec();
@@ -175,7 +175,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
             }
             Fault::KillProcess => {
                 candidates[leader].agent.kill();
-                beliefs.take(&mut candidates[leader]).await;
+                claimed_terms.take(&mut candidates[leader]).await;
                 candidates[leader] = Candidate::begin(&cluster, candidates[leader].program, round + 1).await;
             }
             Fault::BlackHoleProcess => {
@@ -190,14 +190,14 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
             }
         }
         for candidate in &mut candidates {
-            beliefs.take(candidate).await;
+            claimed_terms.take(candidate).await;
         }
     }
 
     leading(&etcd, &candidates).await;
     for candidate in &mut candidates {
         candidate.agent.kill();
-        beliefs.take(candidate).await;
+        claimed_terms.take(candidate).await;
     }
     // This leader marks the end of the history. It leads when the leases of the killed processes have expired.
     let marker = timeout(LATEST, observer.campaign("k", "marker#1", TTL)).await.expect("soon").expect("campaign");
@@ -209,17 +209,22 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
     let missed = history.verify("the observer", &seen.lock().expect("not poisoned"));
     // A watch that resumes on a member that lags behind the previous one starts again with a snapshot.
     assert!(missed <= history.led.len() / 4, "the observer has missed {missed}");
-    verify(&history, &beliefs);
+    verify(&history, &claimed_terms);
 }
 
-fn verify(history: &History, beliefs: &Beliefs) {
-    assert!(!history.journal.is_empty() && beliefs.0.len() > 1);
+fn verify(history: &History, claimed_terms: &ClaimedTerms) {
+    assert!(!history.journal.is_empty() && claimed_terms.0.len() > 1);
     for (token, leader) in &history.journal {
         assert_eq!(Some(*token), *leader, "a write of a candidate that did not lead: {:?}", history.journal);
     }
-    println!("{} leaderships, {} guarded writes, {} states", beliefs.0.len(), history.journal.len(), history.led.len());
+    println!(
+        "{} leaderships, {} guarded writes, {} states",
+        claimed_terms.0.len(),
+        history.journal.len(),
+        history.led.len()
+    );
     if !Etcd::find().has_lease_fixes() {
         return not_checked("leaders", "this etcd lacks the lease fixes");
     }
-    beliefs.verify();
+    claimed_terms.verify();
 }

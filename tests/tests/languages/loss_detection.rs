@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, agent, ask, ask_lock, is_held, programs, reports_held};
+use crate::fixtures::{WAIT_TIMEOUT, agent, ask, ask_lock, is_held, programs, reports_held};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The timeout until the server has deleted the lock's key, on a busy machine.
@@ -24,7 +24,7 @@ async fn holder(program: &Program, endpoint: String, server: &Server) -> (Agent,
     let deleted = deletion(&server.client().await, &format!("{prefix}/locks/")).await;
     let mut holder = agent(program, &prefix, &[endpoint]).await;
     ask_lock(&mut holder, TTL);
-    holder.expect("acquired", SOON).await;
+    holder.expect("acquired", WAIT_TIMEOUT).await;
     (holder, deleted)
 }
 
@@ -70,10 +70,14 @@ async fn a_holder_that_was_stopped_for_its_ttl_reports_the_loss_at_once() {
         deleted_at(deleted).await;
         ask(&mut holder, json!({"do": "is_held"}));
         holder.thaw();
-        assert!(!reports_held(&holder.expect("held", SOON).await), "{:?}: still held after its TTL", program.language);
-        holder.expect("lost", SOON).await;
+        assert!(
+            !reports_held(&holder.expect("held", WAIT_TIMEOUT).await),
+            "{:?}: still held after its TTL",
+            program.language
+        );
+        holder.expect("lost", WAIT_TIMEOUT).await;
         ask(&mut holder, json!({"do": "put", "key": "/data", "value": "stale"}));
-        assert_eq!(holder.expect("failed", SOON).await.body["kind"], "Lost", "{:?}", program.language);
+        assert_eq!(holder.expect("failed", WAIT_TIMEOUT).await.body["kind"], "Lost", "{:?}", program.language);
     }))
     .await;
 }

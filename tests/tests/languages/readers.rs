@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::{at, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
 use serde_json::json;
 
-use crate::fixtures::{SOON, agent, ask, ask_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, ask, ask_lock, programs};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -16,7 +16,7 @@ const TTL: Duration = Duration::from_secs(60);
 async fn unlock(agent: &mut Agent) -> Duration {
     let before = clock::boottime();
     ask(agent, json!({"do": "unlock"}));
-    agent.expect("unlocked", SOON).await;
+    agent.expect("unlocked", WAIT_TIMEOUT).await;
     before
 }
 
@@ -29,7 +29,7 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     let (etcd, endpoints) = (server.client().await, [server.endpoint()]);
     let until_contenders = async |count: usize| {
         let has_count = async || (keys(&etcd, "/go-core/locks/k/").await.len() == count).then_some(());
-        eventually(SOON, "all are in the queue", has_count).await;
+        eventually(WAIT_TIMEOUT, "all are in the queue", has_count).await;
     };
     let mut writer = agent(go, "/go-core", &endpoints).await;
     let mut readers = Vec::new();
@@ -38,14 +38,17 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     }
 
     ask_lock(&mut writer, TTL);
-    writer.expect("acquired", SOON).await;
+    writer.expect("acquired", WAIT_TIMEOUT).await;
     for (earlier, reader) in readers.iter_mut().enumerate() {
         ask(reader, json!({"do": "lock", "key": "k", "ttl_ms": TTL.as_millis() as u64, "shared": 1}));
         until_contenders(earlier + 2).await;
     }
     let mut released = unlock(&mut writer).await;
     for reader in &mut readers {
-        assert!(at(&reader.expect("acquired", SOON).await) > released, "a reader held the lock beside the writer");
+        assert!(
+            at(&reader.expect("acquired", WAIT_TIMEOUT).await) > released,
+            "a reader held the lock beside the writer"
+        );
     }
 
     ask_lock(&mut writer, TTL);
@@ -54,5 +57,5 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     for reader in readers.iter_mut().rev() {
         released = unlock(reader).await;
     }
-    assert!(at(&writer.expect("acquired", SOON).await) > released, "the writer held the lock beside a reader");
+    assert!(at(&writer.expect("acquired", WAIT_TIMEOUT).await) > released, "the writer held the lock beside a reader");
 }

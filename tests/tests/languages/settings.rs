@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::granted;
 
-use crate::fixtures::{SOON, agent, ask_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, ask_lock, programs};
 
 #[tokio::test]
 async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
@@ -15,7 +15,7 @@ async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
         let (prefix, endpoint) = (format!("/{}", program.language.name()), server.endpoint());
         let mut agent = agent(program, &prefix, &[format!(" {endpoint}/ , {endpoint}")]).await;
         ask_lock(&mut agent, Duration::ZERO);
-        agent.expect("acquired", SOON).await;
+        agent.expect("acquired", WAIT_TIMEOUT).await;
         assert_eq!(granted(&etcd, &format!("{prefix}/locks/")).await, Duration::from_secs(30), "{prefix}");
     }
 }

@@ -10,7 +10,7 @@ use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Agent, Proxy, Server};
 use serde_json::json;
 
-use crate::fixtures::{SOON, ask, programs};
+use crate::fixtures::{WAIT_TIMEOUT, ask, programs};
 
 #[tokio::test]
 async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_unavailable() {
@@ -23,11 +23,11 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
 
     let run = async |program: &Program, cache: &Path| {
         let mut agent = program.start_with_cache("/go-core", &[proxy.endpoint()], cache);
-        agent.expect("connected", SOON).await;
+        agent.expect("connected", WAIT_TIMEOUT).await;
         ask(&mut agent, json!({"do": "configure", "name": "shop", "path": cache.join("files")}));
-        assert_eq!(agent.expect("configured", SOON).await.body["settings"], "greeting hello, port 81");
+        assert_eq!(agent.expect("configured", WAIT_TIMEOUT).await.body["settings"], "greeting hello, port 81");
         ask(&mut agent, json!({"do": "pick", "name": "shop"}));
-        assert_eq!(agent.expect("picked", SOON).await.body["address"], "10.0.0.5:80");
+        assert_eq!(agent.expect("picked", WAIT_TIMEOUT).await.body["address"], "10.0.0.5:80");
         agent
     };
     let caches: Vec<_> = programs().iter().map(|_| tempfile::tempdir().expect("a directory")).collect();
@@ -45,6 +45,6 @@ async fn kill_when_cached(mut agent: Agent, cache: &Path) {
     let files = || std::fs::read_dir(cache).into_iter().flatten().flatten();
     let kept =
         async || (files().filter(|file| file.path().extension() == Some("cache".as_ref())).count() == 2).then_some(());
-    gocore_etcd_tests::eventually(SOON, "the state is cached", kept).await;
+    gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the state is cached", kept).await;
     agent.kill();
 }

@@ -10,7 +10,7 @@ use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::granted;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client_of};
 use crate::kinds::{KINDS, Kind, for_both};
 
 const TTL: Duration = Duration::from_secs(10);
@@ -28,11 +28,11 @@ async fn what_was_acquired_is_held_until_it_is_released_or_dropped() {
         assert!(!owned.is_held());
         assert_eq!(kind.contenders(&etcd, "jobs/cleanup").await, Vec::<String>::new());
         owned.release().await.expect("a second call gives the result of the first");
-        assert!(!timeout(SOON, owned.loss()).await.expect("held no longer"), "released, not lost");
+        assert!(!timeout(WAIT_TIMEOUT, owned.loss()).await.expect("held no longer"), "released, not lost");
         assert_eq!(owned.loss_reason(), None);
 
         drop(kind.acquire(&client, "k", TTL).await.expect("free"));
-        let again = timeout(SOON, kind.acquire(&client, "k", TTL)).await.expect("released in the background");
+        let again = timeout(WAIT_TIMEOUT, kind.acquire(&client, "k", TTL)).await.expect("released in the background");
         assert!(again.expect("free").is_held());
     })
     .await;
@@ -185,6 +185,6 @@ async fn an_idle_session_is_kept_for_one_ttl_and_then_revoked() {
     }
     let sessions = async || other.kv().list(Range::prefix("/go-core/.gocore/sessions/")).await.expect("list").count;
     assert_eq!(sessions().await, 1, "one for both, which is kept");
-    eventually(SOON, "revoked", async || (sessions().await == 0).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "revoked", async || (sessions().await == 0).then_some(())).await;
     assert!(client.lock("k", ttl).await.expect("a new session begins").is_held());
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::Client;
 use gocore_etcd_tests::{Cluster, eventually};
 use tokio::time::{Instant, sleep_until};
 
-use crate::fixtures::{SOON, client, still_owns};
+use crate::fixtures::{WAIT_TIMEOUT, client, still_owns};
 use crate::kinds::{KINDS, Kind, outcome};
 
 const TTL: Duration = Duration::from_secs(10);
@@ -81,7 +81,7 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let waiter = Kind::Lock.waiting(&queued, "k", TTL);
     Kind::Lock.until_contenders(&etcd, "k", 2).await;
     let watches = async || (metrics(leader).await.watchers() > watched).then_some(());
-    eventually(SOON, "it watches its predecessor", watches).await;
+    eventually(WAIT_TIMEOUT, "it watches its predecessor", watches).await;
     held.unlock().await.expect("unlock");
     let owned = outcome(waiter).await.expect("its turn");
     // This member would be asked next, but it knows neither of the release nor of the waiter.

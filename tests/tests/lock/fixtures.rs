@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::kinds::Owned;
 
-pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of};
 
 /// A client behind a proxy, with a short request timeout, so that a response soon counts as lost.
 pub(crate) async fn with_short_timeout(proxy: &Proxy, request: Duration) -> Client {
@@ -19,7 +19,7 @@ pub(crate) async fn with_short_timeout(proxy: &Proxy, request: Duration) -> Clie
 /// Waits until at least `watches` watches are open.
 pub(crate) async fn until_watched(server: &Server, watches: u64) {
     let watched = async || (server.metrics().await.watchers() >= watches).then_some(());
-    eventually(SOON, "the watches are open", watched).await;
+    eventually(WAIT_TIMEOUT, "the watches are open", watched).await;
 }
 
 /// Puts a key with a plain client, under a new lease unless `ttl` is 0.

@@ -7,7 +7,7 @@ use etcd_client::{Txn, TxnOp};
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client_of, lease_of, put};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, lease_of, put};
 use crate::kinds::{for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(30);
@@ -28,7 +28,8 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
             let puts = (0..100).map(|n| TxnOp::put(format!("{queue}1/{page}-{n}"), "", None));
             etcd.kv_client().txn(Txn::new().and_then(puts.collect::<Vec<_>>())).await.expect("txn");
         }
-        let owned = timeout(SOON, kind.acquire(&ours, "jobs", TTL)).await.expect("waits for none").expect("free");
+        let owned =
+            timeout(WAIT_TIMEOUT, kind.acquire(&ours, "jobs", TTL)).await.expect("waits for none").expect("free");
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
         assert!(longer.is_held());
         let waiter = kind.waiting(&ours, "jobs", TTL);
@@ -51,7 +52,8 @@ async fn a_contender_of_any_name_and_value_is_waited_for_no_longer_than_its_own_
             put(&etcd, [kind.queue("jobs").as_bytes(), suffix].concat(), "{\"any\": [value", 2).await;
         }
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none(), "they hold it");
-        let acquired = timeout(SOON, kind.acquire(&ours, "jobs", TTL)).await.expect("no longer than 2 s and a bit");
+        let acquired =
+            timeout(WAIT_TIMEOUT, kind.acquire(&ours, "jobs", TTL)).await.expect("no longer than 2 s and a bit");
         let _owned = acquired.expect("free");
         assert_eq!(kind.contenders(&etcd, "jobs").await.len(), 1, "all of them are gone, not only overtaken");
     })

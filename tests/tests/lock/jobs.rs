@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
 use crate::kinds::Kind;
 
 const RECORD: &str = "/go-core/.gocore/jobs/job";
@@ -135,7 +135,7 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     let lose_answer_at = async |wanted| {
         let is_applied =
             async || other.jobs().await.expect("jobs").first().is_some_and(|job| job.state == wanted).then_some(());
-        eventually(SOON, "the write is applied", is_applied).await;
+        eventually(WAIT_TIMEOUT, "the write is applied", is_applied).await;
         proxy.drop_connections();
         proxy.pass();
     };
@@ -145,7 +145,7 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     let (run, ()) = tokio::join!(once(&ours, due(1)), lose_answer_at(JobState::Running));
     let run = run.expect("it finds its own claim");
     proxy.hold_answers();
-    let (finished, ()) = tokio::join!(timeout(SOON, run.finish()), lose_answer_at(JobState::Succeeded));
+    let (finished, ()) = tokio::join!(timeout(WAIT_TIMEOUT, run.finish()), lose_answer_at(JobState::Succeeded));
     finished.expect("in time").expect("it finds its own result");
     assert_eq!((run.attempt(), Kind::Lock.contenders(&etcd, "job").await.len()), (1, 0));
 }
@@ -163,6 +163,6 @@ async fn a_finish_that_times_out_releases_the_lock_and_warns_of_the_result() {
     assert_eq!(log.lines(&["WARN", "result may not be recorded"]).len(), 1);
     proxy.pass();
     let is_released = async || Kind::Lock.contenders(&etcd, "job").await.is_empty().then_some(());
-    eventually(SOON, "the lock is released while the run exists", is_released).await;
+    eventually(WAIT_TIMEOUT, "the lock is released while the run exists", is_released).await;
     drop(run);
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use gocore_etcd_core::{Client, Guard, Leadership, Lock, LossReason, PutOptions, Result};
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::{SOON, keys};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, keys};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -69,20 +69,20 @@ impl Kind {
     /// Waits until there are `count` contenders.
     pub(crate) async fn until_contenders(self, etcd: &etcd_client::Client, key: &str, count: usize) {
         let what = format!("{count} contenders below {}", self.queue(key));
-        eventually(SOON, &what, async || (self.contenders(etcd, key).await.len() == count).then_some(())).await;
+        eventually(WAIT_TIMEOUT, &what, async || (self.contenders(etcd, key).await.len() == count).then_some(())).await;
     }
 
     /// Waits until another client can acquire the lock or leadership, and releases it.
     pub(crate) async fn until_free(self, other: &Client, key: &str, ttl: Duration) {
         let free = async || self.try_acquire(other, key, ttl).await.expect("a try on the healthy path");
-        let owned = eventually(SOON, "another client can acquire it", free).await;
+        let owned = eventually(WAIT_TIMEOUT, "another client can acquire it", free).await;
         owned.release().await.expect("release");
     }
 }
 
 /// The result of a task that waits for its turn.
 pub(crate) async fn outcome(waiting: JoinHandle<Result<Owned>>) -> Result<Owned> {
-    timeout(SOON, waiting).await.expect("the waiting ends").expect("no panic")
+    timeout(WAIT_TIMEOUT, waiting).await.expect("the waiting ends").expect("no panic")
 }
 
 /// What a contender has acquired.

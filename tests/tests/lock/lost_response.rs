@@ -7,7 +7,7 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SOON, client, client_of, with_short_timeout};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, with_short_timeout};
 use crate::kinds::{Kind, for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
@@ -40,7 +40,7 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
         let owned = outcome(acquires).await.expect("it finds out that it is the owner");
         assert_eq!(kind.contenders(&etcd, "free").await.len(), 1, "one contender, not a second one");
         owned.release().await.expect("release");
-        let released = timeout(SOON, releasing).await.expect("ended").expect("no panic");
+        let released = timeout(WAIT_TIMEOUT, releasing).await.expect("ended").expect("no panic");
         released.expect("it finds out that it has released it");
         for key in ["released", "free", "abandoned"] {
             kind.until_free(&other, key, TTL).await;
@@ -76,7 +76,7 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     proxy.delay(Duration::from_millis(1600));
     let attempt = Kind::Lock.waiting(&ours, "k", Duration::from_secs(2));
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());
-    eventually(SOON, "the record has come", put).await;
+    eventually(WAIT_TIMEOUT, "the record has come", put).await;
     proxy.pass();
     assert!(outcome(attempt).await.expect("in another session").is_held());
     assert!(now().await.requests_of("LeaseGrant") > before.requests_of("LeaseGrant") + 1);
@@ -94,7 +94,7 @@ async fn a_key_that_cannot_be_deleted_ends_the_session_rather_than_being_kept_al
     server.grant(Permission::write("/go-core/locks/").with_prefix()).await;
     drop(kept);
     assert!(timeout(ttl / 2, neighbour.lost()).await.is_err(), "it is tried for a TTL");
-    timeout(SOON, neighbour.lost()).await.expect("then the session is abandoned");
+    timeout(WAIT_TIMEOUT, neighbour.lost()).await.expect("then the session is abandoned");
     let why = neighbour.put("x", "").await.expect_err("lost").to_string();
     assert!(why.contains("could not be deleted within the TTL"), "{why}");
     Kind::Lock.until_contenders(&server.client().await, "kept", 0).await;

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Server, ServerOptions, skip_unsupported};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client_of, compact};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, compact};
 use crate::kinds::{KINDS, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
@@ -29,7 +29,7 @@ async fn fill(client: &Client) {
             unreachable!("never full")
         });
     }
-    for (key, error) in timeout(SOON * 2, writers.join_all()).await.expect("it is full") {
+    for (key, error) in timeout(WAIT_TIMEOUT * 2, writers.join_all()).await.expect("it is full") {
         assert_eq!(error.kind(), ErrorKind::ResourceExhausted, "{error}");
         let found = client.kv().get(key.as_str()).await.expect("get");
         assert!(found.is_none() || error.maybe_applied(), "{error}");
@@ -69,7 +69,8 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     // In an existing session, the server refuses the key; in a new session, the lease.
     for (session, ttl) in [("warm", TTL), ("cold", 2 * TTL)] {
         for kind in KINDS {
-            let refused = timeout(SOON, kind.acquire(&ours, "new", ttl)).await.expect("ends").expect_err(session);
+            let refused =
+                timeout(WAIT_TIMEOUT, kind.acquire(&ours, "new", ttl)).await.expect("ends").expect_err(session);
             assert_eq!(refused.kind(), ErrorKind::ResourceExhausted, "{session}: {refused}");
             kind.until_contenders(&etcd, "new", 0).await;
         }
@@ -84,7 +85,8 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     for (kind, owned) in next {
         assert!(owned.is_held());
         owned.release().await.expect("release");
-        let again = timeout(SOON, kind.acquire(&ours, "k", TTL)).await.expect("ends").expect("it is used again");
+        let again =
+            timeout(WAIT_TIMEOUT, kind.acquire(&ours, "k", TTL)).await.expect("ends").expect("it is used again");
         assert!(again.is_held());
     }
 }

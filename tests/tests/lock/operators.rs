@@ -12,7 +12,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
-use crate::fixtures::{SOON, client, client_of, lease_of, until_watched};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, for_both, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
@@ -45,7 +45,7 @@ async fn acquire_again(kind: Kind, client: &Client) -> Owned {
         Err(error) if error.kind() == ErrorKind::Lost => None,
         other => Some(other.expect("free")),
     };
-    eventually(SOON, "it is acquired in a new session", acquire).await
+    eventually(WAIT_TIMEOUT, "it is acquired in a new session", acquire).await
 }
 
 #[tokio::test]
@@ -150,9 +150,9 @@ async fn a_loss_is_signalled_before_it_is_logged() {
             let _log = set_default(log);
             let everything = Some(DeleteOptions::new().with_prefix());
             etcd.kv_client().delete(prefix.as_str(), everything).await.expect("delete");
-            timeout(SOON, owned.loss()).await.expect("lost");
+            timeout(WAIT_TIMEOUT, owned.loss()).await.expect("lost");
             let logged = async || (lines.load(Ordering::Relaxed) > 0).then_some(());
-            eventually(SOON, "the loss is logged", logged).await;
+            eventually(WAIT_TIMEOUT, "the loss is logged", logged).await;
             assert_eq!(*early.lock().expect("not poisoned"), Vec::<u32>::new(), "{prefix}: logged first");
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SHORT_WAIT, SOON, client, client_of, compact, still_owns, until_watched};
+use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, compact, still_owns, until_watched};
 use crate::kinds::{KINDS, outcome};
 
 const TTL: Duration = Duration::from_secs(10);
@@ -35,7 +35,7 @@ async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_s
     server.restart().await;
     for (kept, [waits, next], releasing, late) in during {
         assert!(outcome(late).await.expect("etcd was back in time").is_held());
-        timeout(SOON, releasing).await.expect("ended").expect("no panic").expect("release");
+        timeout(WAIT_TIMEOUT, releasing).await.expect("ended").expect("no panic").expect("release");
         assert!(outcome(next).await.expect("its turn").is_held());
         still_owns(&kept, kept.token()).await;
         assert!(!waits.is_finished(), "the waiter still waits");

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ErrorKind};
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{SOON, client_of, until_watched};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, until_watched};
 use crate::kinds::{KINDS, Kind, Owned, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by an expired lease.
@@ -16,11 +16,11 @@ const TTL: Duration = Duration::from_secs(60);
 /// Acquires the lock or leadership as soon as etcd is available again.
 async fn acquired(kind: Kind, client: &Client, key: &str) -> Owned {
     let acquire = async || kind.acquire(client, key, TTL).await.ok();
-    eventually(SOON, &format!("{kind:?} {key} is free"), acquire).await
+    eventually(WAIT_TIMEOUT, &format!("{kind:?} {key} is free"), acquire).await
 }
 
 async fn is_lost(owned: &Owned) {
-    assert!(timeout(SOON, owned.loss()).await.expect("it is noticed"), "not released");
+    assert!(timeout(WAIT_TIMEOUT, owned.loss()).await.expect("it is noticed"), "not released");
     assert!(!owned.is_held());
     assert_eq!(owned.put("/data", "stale").await.expect_err("lost").kind(), ErrorKind::Lost);
     assert_eq!(owned.release().await.expect_err("lost").kind(), ErrorKind::Lost);

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SHORT_WAIT, SOON, client, client_of, put};
+use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, put};
 use crate::kinds::Kind;
 
 const TTL: Duration = Duration::from_secs(30);
@@ -39,7 +39,7 @@ async fn queued(client: &Client, etcd: &etcd_client::Client, options: LockOption
 }
 
 async fn acquired(waiter: Waiter) -> Lock {
-    timeout(SOON, waiter).await.expect("its turn comes").expect("no panic").expect("lock")
+    timeout(WAIT_TIMEOUT, waiter).await.expect("its turn comes").expect("no panic").expect("lock")
 }
 
 async fn still_waits(waiter: &Waiter) {

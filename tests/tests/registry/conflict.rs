@@ -4,7 +4,9 @@ use gocore_etcd_core::{DescriptorUpdate, ErrorKind, RegisterOptions, Registratio
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{
+    KEY, LONG, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
+};
 
 #[tokio::test]
 async fn the_newer_registration_wins_whatever_program_makes_it() {
@@ -14,7 +16,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
     let mut changes = older.changes();
     assert_eq!(changes.next().await, Some(RegistrationState::Registered));
     let lease = register_elsewhere(&etcd, "new:2").await;
-    assert_eq!(timeout(SOON, changes.next()).await.expect("in time"), Some(RegistrationState::Conflict));
+    assert_eq!(timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time"), Some(RegistrationState::Conflict));
     let change = DescriptorUpdate { address: Some("old:3".into()), ..DescriptorUpdate::default() };
     let error = older.update(change).await.expect_err("the id is the other's");
     assert_eq!(error.kind(), ErrorKind::Conflict, "{error}");
@@ -49,7 +51,7 @@ async fn a_key_that_an_operator_has_overwritten_is_restored() {
 async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_its_own() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let exclusive = RegisterOptions { exclusive: true, timeout: Some(SOON) };
+    let exclusive = RegisterOptions { exclusive: true, timeout: Some(WAIT_TIMEOUT) };
     // With many at once, some revocations are still waiting for their turn when the new keys are written.
     let again = async |id: usize| {
         for _ in 0..3 {

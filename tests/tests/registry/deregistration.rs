@@ -6,14 +6,14 @@ use gocore_etcd_core::{ClientConfig, ErrorKind, RegistrationState};
 use gocore_etcd_tests::fixtures::dropped_at_every_await;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{LONG, SOON, billing, client, client_of, stored};
+use crate::fixtures::{LONG, WAIT_TIMEOUT, billing, client, client_of, stored};
 
 #[tokio::test]
 async fn dropping_it_or_closing_its_client_deregisters() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     drop(ours.register(billing("a:1"), LONG).await.expect("register"));
-    eventually(SOON, "it is gone", async || stored(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it is gone", async || stored(&etcd).await.is_none().then_some(())).await;
     let registration = ours.register(billing("a:2"), LONG).await.expect("register");
     ours.close().await.expect("close");
     assert_eq!(stored(&etcd).await, None, "gone by the time that closing ends");
@@ -37,7 +37,7 @@ async fn while_etcd_is_unavailable_deregistering_times_out_and_reports_that_the_
     assert!(error.to_string().contains("the lease expires"), "{error}");
     assert_eq!(registration.deregister().await.expect_err("the first result").to_string(), error.to_string());
     let etcd = server.client().await;
-    eventually(SOON, "it has ended by itself", async || stored(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has ended by itself", async || stored(&etcd).await.is_none().then_some(())).await;
 }
 
 #[tokio::test]
@@ -53,7 +53,7 @@ async fn an_attempt_that_is_dropped_at_any_await_leaves_nothing_behind() {
                 let leases = etcd.lease_client().leases().await.expect("leases").leases().len();
                 (stored(&etcd).await.is_none() && leases == 0).then_some(())
             };
-            eventually(SOON, "no key and no lease", nothing).await;
+            eventually(WAIT_TIMEOUT, "no key and no lease", nothing).await;
         },
     );
     registration.await.deregister().await.expect("deregister");

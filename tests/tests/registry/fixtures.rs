@@ -6,7 +6,7 @@ use etcd_client::PutOptions;
 use gocore_etcd_core::{Descriptor, Registration, RegistrationState};
 use gocore_etcd_tests::eventually;
 
-pub(crate) use gocore_etcd_tests::fixtures::{SOON, client, client_of};
+pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 /// Much longer than every timeout here, so that nothing comes back because a lease expires.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
@@ -29,12 +29,12 @@ pub(crate) async fn until_back(etcd: &etcd_client::Client, address: &str, before
         let (value, lease) = stored(etcd).await?;
         (value.contains(address) && lease != before).then_some(lease)
     };
-    eventually(SOON, "the instance is back under a new lease", back).await
+    eventually(WAIT_TIMEOUT, "the instance is back under a new lease", back).await
 }
 
 pub(crate) async fn until_state(registration: &Registration, state: RegistrationState) {
     let reached = async || (registration.state() == state).then_some(());
-    eventually(SOON, &format!("{state:?}"), reached).await;
+    eventually(WAIT_TIMEOUT, &format!("{state:?}"), reached).await;
 }
 
 /// Registers the instance as a program in another language may do it: without a condition, and with its own lease.

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ErrorKind, HealthCheck, RegisterOptions, Registra
 use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::fixtures::{LONG, SOON, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{LONG, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state};
 
 const INTERVAL: Duration = Duration::from_millis(1);
 
@@ -82,7 +82,7 @@ async fn a_check_that_hangs_has_failed() {
         async move { if passes { Ok::<_, String>(()) } else { pending().await } }
     });
     let registration =
-        register(&ours, false, SOON, check.interval(Duration::from_millis(500))).await.expect("register");
+        register(&ours, false, WAIT_TIMEOUT, check.interval(Duration::from_millis(500))).await.expect("register");
     until_state(&registration, RegistrationState::Paused).await;
     assert_eq!(stored(&etcd).await, None);
     let hangs = HealthCheck::new(pending::<std::result::Result<(), String>>).timeout(LONG);
@@ -94,21 +94,22 @@ async fn a_check_that_hangs_has_failed() {
 async fn the_errors_of_registering_do_not_depend_on_the_check() {
     let mut server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let error = register(&ours, false, SOON, always(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
+    let error =
+        register(&ours, false, WAIT_TIMEOUT, always(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
     assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("check.interval"), "{error}");
     let lease = register_elsewhere(&etcd, "other:2").await;
     for outcome in [Ok(()), Err("down")] {
-        let error = register(&ours, true, SOON, always(outcome)).await.expect_err("the id is taken");
+        let error = register(&ours, true, WAIT_TIMEOUT, always(outcome)).await.expect_err("the id is taken");
         assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     }
-    let unhealthy = register(&ours, false, SOON, always(Err("down"))).await.expect("register");
+    let unhealthy = register(&ours, false, WAIT_TIMEOUT, always(Err("down"))).await.expect("register");
     assert_eq!(unhealthy.state(), RegistrationState::Paused);
     assert_eq!(
         stored(&etcd).await.map(|(_, lease)| lease),
         Some(lease),
         "it replaces no instance before it is healthy"
     );
-    let healthy = register(&ours, false, SOON, always(Ok(()))).await.expect("register");
+    let healthy = register(&ours, false, WAIT_TIMEOUT, always(Ok(()))).await.expect("register");
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
     server.kill();
     for outcome in [Ok(()), Err("down")] {

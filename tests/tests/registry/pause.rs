@@ -6,10 +6,10 @@ use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, Reg
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG, SOON, billing, client, client_of, register_elsewhere, stored, until_state};
+use crate::fixtures::{KEY, LONG, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state};
 
 async fn until_gone(etcd: &etcd_client::Client) {
-    eventually(SOON, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;
 }
 
 #[tokio::test]
@@ -19,7 +19,7 @@ async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newes
     let registration = ours.register(billing("a:1"), LONG).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
-    let mut next = async || timeout(SOON, changes.next()).await.expect("a change");
+    let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("a change");
     assert_eq!(next().await, Some(RegistrationState::Registered));
     for address in ["b:2", "c:3"] {
         registration.pause().await.expect("pause");

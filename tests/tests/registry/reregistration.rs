@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, DescriptorUpdate, ErrorKind, Regist
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG, SOON, billing, client, client_of, stored, until_back, until_state};
+use crate::fixtures::{KEY, LONG, WAIT_TIMEOUT, billing, client, client_of, stored, until_back, until_state};
 
 #[tokio::test]
 async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_under_a_new_lease() {
@@ -30,14 +30,14 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
             }
         }
         let new = until_back(&etcd, "a:1", lease).await;
-        eventually(SOON, "its owner knows", async || (registration.lease_id() == new).then_some(())).await;
+        eventually(WAIT_TIMEOUT, "its owner knows", async || (registration.lease_id() == new).then_some(())).await;
         until_state(&registration, RegistrationState::Registered).await;
         lease = new;
     }
     registration.deregister().await.expect("deregister");
     assert_eq!(stored(&etcd).await, None);
     let left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
-    eventually(SOON, "no lease is left behind", left).await;
+    eventually(WAIT_TIMEOUT, "no lease is left behind", left).await;
 }
 
 #[tokio::test]
@@ -49,7 +49,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let registration = ours.register(billing("a:1"), Duration::from_secs(2)).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
-    let mut next = async || timeout(SOON, changes.next()).await.expect("in time");
+    let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time");
     assert_eq!(next().await, Some(RegistrationState::Registered));
     proxy.black_hole();
     let change = DescriptorUpdate { address: Some("b:2".into()), ..DescriptorUpdate::default() };
@@ -65,7 +65,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let error = updating.await.expect_err("etcd is unavailable");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     assert_eq!(registration.info().address, "b:2", "kept for later");
-    eventually(SOON, "it has expired", async || stored(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has expired", async || stored(&etcd).await.is_none().then_some(())).await;
     proxy.pass();
     until_back(&etcd, "b:2", lease).await;
     assert_eq!(next().await, Some(RegistrationState::Registered));
@@ -79,7 +79,7 @@ async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
     let before = stored(&server.client().await).await;
     server.restart().await;
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
-    eventually(SOON, "its key is watched again", watched).await;
+    eventually(WAIT_TIMEOUT, "its key is watched again", watched).await;
     until_state(&registration, RegistrationState::Registered).await;
     assert_eq!(stored(&server.client().await).await, before);
     let metrics = server.metrics().await;
@@ -96,12 +96,12 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
         let before = server.metrics().await.proposals();
         let registering = {
             let ours = ours.clone();
-            let options = RegisterOptions { exclusive, timeout: Some(SOON) };
+            let options = RegisterOptions { exclusive, timeout: Some(WAIT_TIMEOUT) };
             tokio::spawn(async move { ours.register_with(billing("a:1"), LONG, options).await })
         };
         // The grant was applied, but its response is lost with the connection.
         let granted = async || (server.metrics().await.proposals() > before).then_some(());
-        eventually(SOON, "a request was applied", granted).await;
+        eventually(WAIT_TIMEOUT, "a request was applied", granted).await;
         proxy.drop_connections();
         proxy.pass();
         let registration = registering.await.expect("no panic").expect("settled");

@@ -17,11 +17,11 @@ use gocore_etcd_tests::fixtures::{client, client_of, client_of_user, poll_repeat
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-const SOON: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn next(watch: &mut KvWatch) -> WatchUpdate {
     loop {
-        match timeout(SOON, watch.next()).await.expect("an update").expect("open") {
+        match timeout(WAIT_TIMEOUT, watch.next()).await.expect("an update").expect("open") {
             WatchUpdate::Connected(_) => {}
             update => return update,
         }
@@ -116,7 +116,7 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
     let server = Server::restricted().await;
     let client = client_of_user(&server).await;
     let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
-    let reported = timeout(SOON, watch.next()).await.expect("in time").expect_err("no permission");
+    let reported = timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect_err("no permission");
     assert_eq!(reported.kind(), ErrorKind::PermissionDenied, "{reported}");
     assert!(reported.to_string().contains("kv.watch"), "{reported}");
     assert!(timeout(Duration::from_millis(300), watch.next()).await.is_err(), "reported once");
@@ -148,7 +148,7 @@ async fn no_event_is_lost_or_repeated_while_connections_break_and_the_server_res
     });
     let mut replica = Replica::default();
     replica.update(next(&mut watch).await);
-    let begun = replica.revision;
+    let started = replica.revision;
     for n in 0..6 {
         for _ in 0..10 {
             replica.update(next(&mut watch).await);
@@ -160,9 +160,9 @@ async fn no_event_is_lost_or_repeated_while_connections_break_and_the_server_res
         }
     }
     let puts = writer.await.expect("no panic");
-    eventually(SOON, "etcd takes writes", async || writing.kv().put("/w/end", "").await.ok()).await;
+    eventually(WAIT_TIMEOUT, "etcd takes writes", async || writing.kv().put("/w/end", "").await.ok()).await;
     replica.until(&mut watch, "/w/end").await;
-    let lost: Vec<_> = puts.into_iter().filter(|put| *put > begun && !replica.reported.contains(put)).collect();
+    let lost: Vec<_> = puts.into_iter().filter(|put| *put > started && !replica.reported.contains(put)).collect();
     assert_eq!(lost, Vec::<i64>::new());
     replica.assert_matches_etcd(&writing, "/w/").await;
     assert_eq!(replica.snapshots, 1, "resumed each time, never listed again");
@@ -211,7 +211,7 @@ async fn a_prefix_of_any_size_is_read_in_pages_at_one_revision() {
             moving.kv().commit(swap).await.expect("commit");
         }
     });
-    eventually(SOON, "it moves", async || client.kv().get("/w/9").await.expect("get")).await;
+    eventually(WAIT_TIMEOUT, "it moves", async || client.kv().get("/w/9").await.expect("get")).await;
     for _ in 0..20 {
         let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
         let WatchUpdate::Snapshot { kvs, .. } = next(&mut watch).await else { panic!("a snapshot comes first") };
@@ -229,8 +229,8 @@ async fn a_thousand_watches_share_few_streams_and_each_gets_its_own_events() {
     for n in 0..1200 {
         watches.push(client.kv().watch(format!("/w/{n}")).expect("watch"));
     }
-    let begun = join_all(watches.iter_mut().map(next)).await;
-    assert!(begun.iter().all(|update| matches!(update, WatchUpdate::Snapshot { .. })));
+    let started = join_all(watches.iter_mut().map(next)).await;
+    assert!(started.iter().all(|update| matches!(update, WatchUpdate::Snapshot { .. })));
     for n in [0, 599, 1199] {
         client.kv().put(format!("/w/{n}"), "x").await.expect("put");
         let WatchUpdate::Changes { changes, .. } = next(&mut watches[n]).await else { panic!("a change") };
@@ -239,7 +239,7 @@ async fn a_thousand_watches_share_few_streams_and_each_gets_its_own_events() {
     assert_eq!(server.metrics().await.requests_of("Watch"), 2, "streams");
     drop(watches);
     let unwatched = async || (server.metrics().await.watchers() == 0).then_some(());
-    eventually(SOON, "dropped watches are cancelled", unwatched).await;
+    eventually(WAIT_TIMEOUT, "dropped watches are cancelled", unwatched).await;
 }
 
 #[tokio::test]
@@ -257,6 +257,6 @@ async fn closing_ends_a_watch_and_bad_ranges_are_refused() {
         }
     });
     client.close().await.expect("close");
-    assert_eq!(timeout(SOON, waiting).await.expect("ended").expect("no panic").kind(), ErrorKind::Closed);
+    assert_eq!(timeout(WAIT_TIMEOUT, waiting).await.expect("ended").expect("no panic").kind(), ErrorKind::Closed);
     assert_eq!(client.kv().watch("k").expect_err("closed").kind(), ErrorKind::Closed);
 }

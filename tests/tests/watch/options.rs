@@ -67,7 +67,7 @@ async fn a_future_start_revision_is_awaited_also_across_a_lost_connection() {
     let now = writing.kv().put("/w", "").await.expect("put");
     let mut watch = watching.kv().watch_with("/w", WatchOptions::new().start_revision(now + 3)).expect("watch");
     for connected in [true, false, true] {
-        let update = timeout(SOON, watch.next()).await.expect("in time").expect("open");
+        let update = timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect("open");
         assert_eq!(update, WatchUpdate::Connected(connected));
         proxy.drop_connections();
     }

@@ -3,10 +3,10 @@
 use gocore_etcd_core::{Client, KvWatch, Range, WatchUpdate};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::{Replica, SOON, client, client_of, next};
+use crate::{Replica, WAIT_TIMEOUT, client, client_of, next};
 
 async fn put(client: &Client, key: &str) -> i64 {
-    eventually(SOON, "etcd takes writes", async || client.kv().put(key, "").await.ok()).await
+    eventually(WAIT_TIMEOUT, "etcd takes writes", async || client.kv().put(key, "").await.ok()).await
 }
 
 /// A watch that has seen five changes, its state, and the revision of the last change.

@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use crate::{SOON, next};
+use crate::{WAIT_TIMEOUT, next};
 
 /// A ping interval so long that pings detect nothing, as behind a proxy that answers them itself.
 const NO_PINGS: Duration = Duration::from_secs(3600);
@@ -31,11 +31,12 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
         }
         None
     };
-    let member = eventually(SOON, "a member serves the watch", serves).await;
+    let member = eventually(WAIT_TIMEOUT, "a member serves the watch", serves).await;
     // The connection stays open, but nothing is forwarded.
     cluster.proxy(member).black_hole();
     cluster.client(member).await.kv_client().put("/w/k", "v", None).await.expect("put");
-    let update = timeout(2 * SOON, next(&mut watch)).await.expect("reported, although the member is still silent");
+    let update =
+        timeout(2 * WAIT_TIMEOUT, next(&mut watch)).await.expect("reported, although the member is still silent");
     assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
 }
 
@@ -86,7 +87,7 @@ async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
     let server = Server::plain().await;
     let (client, member, _balancer) = behind_a_balancer(&server).await;
     let (second, mut first) = (watch_of_two_changes(&client).await, client.kv().watch("/other").expect("watch"));
-    while timeout(SOON, first.next()).await.expect("in time").expect("open") != WatchUpdate::Connected(true) {}
+    while timeout(WAIT_TIMEOUT, first.next()).await.expect("in time").expect("open") != WatchUpdate::Connected(true) {}
     member.hold_answers();
     assert_reports_two_changes(second).await;
     assert_eq!(member.traffic().accepted, 1);

@@ -22,7 +22,7 @@ async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_
     let mut first = client.kv().watch("/go-core/first").expect("watch");
     assert!(matches!(next(&mut first).await, WatchUpdate::Snapshot { .. }));
     let watched = async || (server.metrics().await.watchers() >= 1).then_some(());
-    eventually(SOON, "the stream is open", watched).await;
+    eventually(WAIT_TIMEOUT, "the stream is open", watched).await;
     tokio::time::sleep(EXPIRED).await;
 
     let mut second = client.kv().watch("/go-core/second").expect("watch");
@@ -55,7 +55,7 @@ async fn reported_once<T: std::fmt::Debug>(
     is_ignored: impl Fn(&T) -> bool,
 ) {
     let reported = loop {
-        match timeout(SOON, next()).await.expect("in time") {
+        match timeout(WAIT_TIMEOUT, next()).await.expect("in time") {
             Ok(update) => assert!(is_ignored(&update), "{update:?}"),
             Err(error) => break error,
         }
@@ -86,9 +86,9 @@ async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_use
     let mut watch = client.kv().watch(Range::prefix("/go-core/w/")).expect("watch");
     let mut observation = client.observe("k").expect("observe");
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
-    assert_eq!(timeout(SOON, observation.next()).await.expect("in time").expect("first"), None);
+    assert_eq!(timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect("first"), None);
     let watched = async || (server.metrics().await.watchers() >= 2).then_some(());
-    eventually(SOON, "both are watched", watched).await;
+    eventually(WAIT_TIMEOUT, "both are watched", watched).await;
 
     let mut operator = server.client().await.auth_client();
     operator.user_delete(auth.user.as_str()).await.expect("an operator removes the user");
@@ -105,7 +105,7 @@ async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_use
     let WatchUpdate::Changes { revision, .. } = next(&mut watch).await else { panic!("a change") };
     assert_eq!(revision, put);
     let leadership = client.campaign("k", "me", Duration::from_secs(30)).await.expect("campaign");
-    let leader = timeout(SOON, observation.next()).await.expect("in time").expect("the stream continues");
+    let leader = timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect("the stream continues");
     assert_eq!(leader.map(|leader| leader.token), Some(leadership.token()));
 }
 
@@ -117,7 +117,7 @@ async fn a_watch_without_a_user_reports_once_that_authentication_was_enabled() {
     let mut watch = client.kv().watch("/k").expect("watch");
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
     let watched = async || (server.metrics().await.watchers() >= 1).then_some(());
-    eventually(SOON, "it is watched", watched).await;
+    eventually(WAIT_TIMEOUT, "it is watched", watched).await;
     let mut operator = server.client().await.auth_client();
     operator.user_add("root", "secret", None).await.expect("user");
     operator.user_grant_role("root", "root").await.expect("role");

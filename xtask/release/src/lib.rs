@@ -7,14 +7,14 @@
 //! - [`python`]: wheels, the sdist and virtual environments
 //! - [`licences`]: the licences of the libraries that a package contains
 //! - [`platform`]: the platforms that packages are built for; [`zig`] links for them
-//! - [`cargo`], [`made`](mod@made), [`paths`]: running cargo, reusing what is up to date, the workspace's directories
+//! - [`cargo`], [`build_cache`], [`paths`]: running cargo, reusing what is up to date, the workspace's directories
 
+pub mod build_cache;
 pub mod cargo;
 pub mod dist;
 pub mod install;
 pub mod library;
 pub mod licences;
-pub mod made;
 pub mod paths;
 pub mod platform;
 pub mod program;

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, anyhow};
 
-use crate::made::made;
+use crate::build_cache::build_if_changed;
 use crate::paths::{self, lock};
 
 mod packages;
@@ -109,7 +109,7 @@ impl Python {
         let (dir, machine) = (directory()?, Self::of_machine());
         let (place, out) = (dir.join("package"), dir.join("wheel"));
         let version = machine.output(["-c", "import sys; print(sys.executable, sys.version)"])?;
-        made(&place, &SOURCES, &version, || {
+        build_if_changed(&place, &SOURCES, &version, || {
             eprintln!("gocore_etcd: building the Python package ...");
             // Remove the previous wheel, so that the directory contains only one.
             let _ = fs::remove_dir_all(&out);
@@ -125,7 +125,7 @@ impl Python {
     /// If a step fails; the error names it.
     pub fn with_zig() -> Result<Self> {
         let place = directory()?.join("zig");
-        made(&place, &[""; 0], &ZIG.join(" "), || {
+        build_if_changed(&place, &[""; 0], &ZIG.join(" "), || {
             eprintln!("gocore_etcd: downloading the compiler zig from PyPI, once ...");
             Self::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
             let zig = Self(place.join("bin/python"));

@@ -6,7 +6,7 @@ use futures_util::stream::{self, StreamExt};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::{EventStream, Taken};
-use crate::bridge::{CancelToken, Limit, Operation, Runtime};
+use crate::bridge::{CancelToken, Operation, Runtime, Timeout};
 use crate::error::{Error, ErrorKind, Result};
 
 fn runtime() -> Runtime {
@@ -28,13 +28,13 @@ fn notify_loop(events: &Arc<EventStream<u32>>) -> (Operation, Receiver<()>) {
         notified_events.notify_loop(|| notify.send(()).unwrap_or_default()).await;
         Ok(())
     };
-    (Operation::start(&runtime(), "test", Limit::Never, CancelToken::new(), work, drop), notifications)
+    (Operation::start(&runtime(), "test", Timeout::Never, CancelToken::new(), work, drop), notifications)
 }
 
 /// Whether no notification was sent.
 fn no_notification(notifications: &Receiver<()>) -> bool {
     // Tasks run in order, so the loop has already sent any notification when this task runs.
-    let after = Operation::run(&runtime(), "test", Limit::Never, CancelToken::new(), async { Ok(()) });
+    let after = Operation::run(&runtime(), "test", Timeout::Never, CancelToken::new(), async { Ok(()) });
     after.is_ok() && notifications.try_recv().is_err()
 }
 
@@ -42,7 +42,7 @@ fn values(taken: Taken<u32>) -> (Vec<u32>, bool) {
     (taken.events.into_iter().map(|event| event.expect("a value")).collect(), taken.is_over)
 }
 
-const SOON: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[test]
 fn a_consumer_takes_all_events_and_is_notified_of_the_next() {
@@ -53,14 +53,14 @@ fn a_consumer_takes_all_events_and_is_notified_of_the_next() {
     for value in 0..5 {
         sender.send(Ok(value)).expect("open");
     }
-    notifications.recv_timeout(SOON).expect("notified");
+    notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
     assert!(no_notification(&notifications), "one notification for any number of events");
     assert_eq!(values(events.take(3)), (vec![0, 1, 2], false));
     assert!(!events.wait(), "there is more already");
     assert_eq!(values(events.take(3)), (vec![3, 4], false));
     assert!(events.wait());
     drop(sender);
-    notifications.recv_timeout(SOON).expect("notified of the end");
+    notifications.recv_timeout(WAIT_TIMEOUT).expect("notified of the end");
     assert_eq!(values(events.take(3)), (vec![], true));
     assert!(!events.wait(), "nothing follows");
 }
@@ -80,7 +80,7 @@ fn a_wait_before_the_notify_loop_starts_is_notified() {
         if !comes_first {
             sender.send(Ok(1)).expect("open");
         }
-        notifications.recv_timeout(SOON).expect("notified");
+        notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
         assert_eq!(values(events.take(10)), (vec![1], false));
     }
 }
@@ -105,10 +105,10 @@ fn waiting_consumes_no_event_even_when_the_notify_loop_ends() {
     let (notifier, notifications) = notify_loop(&events);
     assert!(events.wait());
     notifier.cancel();
-    assert!(notifications.recv_timeout(SOON).is_err(), "it has ended");
+    assert!(notifications.recv_timeout(WAIT_TIMEOUT).is_err(), "it has ended");
     sender.send(Ok(1)).expect("open");
     let (_notifier, notifications) = notify_loop(&events);
-    notifications.recv_timeout(SOON).expect("notified");
+    notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
     assert!(!events.wait(), "the event was not taken");
     assert_eq!(values(events.take(10)), (vec![1], false));
 }
@@ -122,7 +122,7 @@ fn the_notify_loop_is_woken_whichever_thread_polled_last() {
         assert!(events.wait());
         assert_eq!(values(events.take(10)), (vec![], false));
         sender.send(Ok(round)).expect("open");
-        notifications.recv_timeout(SOON).expect("notified");
+        notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
         assert_eq!(values(events.take(10)), (vec![round], false));
     }
 }
@@ -151,7 +151,7 @@ fn gets_everything(count: u32, wait: impl Fn(&EventStream<u32>) -> bool) {
             break;
         }
         if wait(&events) {
-            notifications.recv_timeout(SOON).expect("notified");
+            notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
         }
     }
     assert_eq!(seen, count);
@@ -189,7 +189,7 @@ fn a_source_with_timers_can_be_polled_on_any_thread() {
     drop(proceed);
     let (_notifier, notifications) = notify_loop(&events);
     if events.wait() {
-        notifications.recv_timeout(SOON).expect("notified");
+        notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
     }
     assert_eq!(values(events.take(1)).0, [7]);
 }
@@ -202,7 +202,7 @@ fn ready(events: &Arc<EventStream<u32>>) -> std::thread::JoinHandle<Result<()>> 
             events.ready().await;
             Ok(())
         };
-        Operation::run(&runtime(), "test", Limit::After(SOON * 6), CancelToken::new(), ready)
+        Operation::run(&runtime(), "test", Timeout::After(WAIT_TIMEOUT * 6), CancelToken::new(), ready)
     })
 }
 

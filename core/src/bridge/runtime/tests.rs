@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 
 use super::super::signal_mask::block_signals;
-use super::super::{CancelToken, Limit, Operation};
+use super::super::{CancelToken, Operation, Timeout};
 use super::*;
 use crate::transport::http2::socket::Socket;
 
@@ -23,7 +23,7 @@ fn new_runtime() -> Runtime {
 
 fn run<T: Send + 'static>(runtime: &Runtime, work: impl Future<Output = T> + Send + 'static) -> T {
     let work = async { Ok(work.await) };
-    Operation::run(runtime, "test", Limit::After(LONG), CancelToken::new(), work).expect("runs")
+    Operation::run(runtime, "test", Timeout::After(LONG), CancelToken::new(), work).expect("runs")
 }
 
 /// Starts work in the background and returns its result through a channel.

@@ -4,10 +4,10 @@ use serde::de::value::StrDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, SeqAccess, VariantAccess, Visitor};
 
 use super::{Kind, Mismatch, Node};
-use crate::config::written::Written;
+use crate::config::raw_value::RawValue;
 
 pub(super) struct Items<'de> {
-    pub(super) items: std::slice::Iter<'de, Written>,
+    pub(super) items: std::slice::Iter<'de, RawValue>,
     pub(super) index: usize,
 }
 

@@ -14,20 +14,20 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 
 use super::{Kind, Mismatch, Node, fields};
-use crate::config::written::{Written, WrittenMap};
+use crate::config::raw_value::{RawMap, RawValue};
 
 pub(super) struct Entries<'de> {
     /// The maps being read, the innermost last, each with the path that leads to it.
-    open: Vec<(String, btree_map::Iter<'de, String, Written>)>,
-    value: Option<(Cow<'de, str>, &'de Written)>,
+    open: Vec<(String, btree_map::Iter<'de, String, RawValue>)>,
+    value: Option<(Cow<'de, str>, &'de RawValue)>,
 }
 
 impl<'de> Entries<'de> {
-    pub(super) fn new(map: &'de WrittenMap) -> Self {
+    pub(super) fn new(map: &'de RawMap) -> Self {
         Self { open: vec![(String::new(), map.entries.iter())], value: None }
     }
 
-    fn next(&mut self) -> Option<(Cow<'de, str>, &'de Written)> {
+    fn next(&mut self) -> Option<(Cow<'de, str>, &'de RawValue)> {
         loop {
             let (above, entries) = self.open.last_mut()?;
             match entries.next() {
@@ -50,7 +50,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
         let Some((mut key, value)) = self.next() else { return Ok(None) };
         // The value is read first, because its type decides how many parts the key has.
         let value = match value {
-            Written::Map(map) if map.from_dots => seed.deserialize(Branch { map, key: &mut key, entries: self }),
+            RawValue::Map(map) if map.from_dots => seed.deserialize(Branch { map, key: &mut key, entries: self }),
             other => seed.deserialize(Node::from(other)),
         };
         let value = value.map_err(|error| error.prepend_key(&key))?;
@@ -80,7 +80,7 @@ fn read_key<'de, K: DeserializeSeed<'de>>(key: &Cow<'de, str>, seed: K) -> Resul
 
 /// A nested map that is either a value itself, or contains the rest of its key and several values.
 struct Branch<'a, 'de> {
-    map: &'de WrittenMap,
+    map: &'de RawMap,
     key: &'a mut Cow<'de, str>,
     entries: &'a mut Entries<'de>,
 }
@@ -88,7 +88,7 @@ struct Branch<'a, 'de> {
 impl<'de> Branch<'_, 'de> {
     /// Descends to the first value that is not a map, or is a map for which `is_key` is false. Its siblings become the
     /// next entries.
-    fn first_value(self, is_key: impl Fn(&WrittenMap) -> bool) -> Node<'de> {
+    fn first_value(self, is_key: impl Fn(&RawMap) -> bool) -> Node<'de> {
         let mut node = Node::from(self.map);
         while let Kind::Map(map) = node.kind
             && map.from_dots
@@ -108,20 +108,20 @@ impl<'de> Branch<'_, 'de> {
 }
 
 /// Whether a map has a field or variant with one of these names.
-fn has_one_of(names: &[&'static str], map: &WrittenMap) -> bool {
+fn has_one_of(names: &[&'static str], map: &RawMap) -> bool {
     map.entries.keys().any(|key| names.contains(&fields::variant(key, names)))
 }
 
 /// Logs a warning for values that the program will not get, because they may belong to the fields of a structure or to
 /// another key.
-fn warn_of_unused(key: &str, map: &WrittenMap, names: &[&'static str]) {
+fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
     if !map.from_dots {
         return;
     }
     let has_field = has_one_of(names, map);
     for (name, value) in &map.entries {
         let is_field = names.contains(&fields::variant(name, names));
-        let is_structure = matches!(value, Written::Map(map) if has_one_of(names, map));
+        let is_structure = matches!(value, RawValue::Map(map) if has_one_of(names, map));
         if !is_field && (is_structure || !has_field) {
             tracing::warn!(
                 "{key:?}: {name:?} is no field there, and is ignored; if {key}.{name} is one key, save it again"
@@ -132,14 +132,14 @@ fn warn_of_unused(key: &str, map: &WrittenMap, names: &[&'static str]) {
 
 /// Whether the keys of a map continue the key of a structure: it has none of the fields, but the maps in it have. A
 /// structure whose fields are all unknown, because a newer program has stored them, is not taken apart.
-fn is_above_structures(map: &WrittenMap, fields: &[&'static str]) -> bool {
-    let is_set = |value: &&Written| match value {
-        Written::Scalar { value, .. } => !value.is_null(),
-        Written::Map(map) => !map.entries.is_empty(),
-        Written::List(_) | Written::Variable { .. } => true,
+fn is_above_structures(map: &RawMap, fields: &[&'static str]) -> bool {
+    let is_set = |value: &&RawValue| match value {
+        RawValue::Scalar { value, .. } => !value.is_null(),
+        RawValue::Map(map) => !map.entries.is_empty(),
+        RawValue::List(_) | RawValue::Variable { .. } => true,
     };
-    let is_structure = |value: &Written| match value {
-        Written::Map(map) => has_one_of(fields, map) || is_above_structures(map, fields),
+    let is_structure = |value: &RawValue| match value {
+        RawValue::Map(map) => has_one_of(fields, map) || is_above_structures(map, fields),
         _ => false,
     };
     let mut values = map.entries.values().filter(is_set).peekable();

@@ -6,7 +6,7 @@ use serde::de::{DeserializeSeed, Error, MapAccess};
 
 use super::{Mismatch, Node};
 use crate::config::letter_case::fold;
-use crate::config::written::{Entries, Written};
+use crate::config::raw_value::{Entries, RawValue};
 
 /// The variant with this name, or the name itself if there is none.
 pub(super) fn variant<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
@@ -19,10 +19,10 @@ pub(super) fn variant<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
 
 /// The entries of a map, each with the name of the structure's field.
 pub(super) struct Fields<'de> {
-    entries: btree_map::Iter<'de, String, Written>,
+    entries: btree_map::Iter<'de, String, RawValue>,
     /// The fields without a key of exactly their name, by their normalized name.
     unmatched: HashMap<String, &'static str>,
-    value: Option<(&'de str, &'de Written)>,
+    value: Option<(&'de str, &'de RawValue)>,
 }
 
 impl<'de> Fields<'de> {

@@ -15,7 +15,7 @@ fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
 fn read_stored<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     let leaves =
         Document::from_json(json).unwrap().flat().into_iter().map(|(path, value)| (path, None, (&value).into()));
-    Document::from_written(unflatten(leaves)).to().map_err(|error| error.to_string())
+    Document::from_raw(unflatten(leaves)).to().map_err(|error| error.to_string())
 }
 
 #[derive(Debug, Default, PartialEq, Deserialize)]

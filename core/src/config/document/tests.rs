@@ -52,7 +52,7 @@ fn a_structure_round_trips_through_a_document() {
         assert_eq!(document.to::<Settings>().unwrap(), settings);
         // etcd returns keys in lower case, split at every dot.
         let leaves = document.flat().into_iter().map(|(path, value)| (path, None, (&value).into()));
-        let stored = Document::from_written(unflatten(leaves));
+        let stored = Document::from_raw(unflatten(leaves));
         assert_eq!(stored.to::<Settings>().unwrap(), settings);
     }
 }
@@ -108,5 +108,5 @@ fn yaml_is_read_as_in_a_file_and_round_trips() {
 #[test]
 fn a_number_with_a_tag_is_written_as_in_a_copy_of_its_document() {
     let document = Document::from_yaml("a: !!float 1\nb: !!int '5'\nc: !!int 010\n").unwrap();
-    assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap().written(), document.written());
+    assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap().raw(), document.raw());
 }

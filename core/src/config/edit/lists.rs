@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::leaf_edits;
 use crate::config::json;
 use crate::config::letter_case::fold;
+use crate::config::raw_value::typical_item;
 use crate::config::value::Value;
-use crate::config::written::typical_item;
 
 /// The fields that identify an item, if every item has another value there. The first one that does so counts.
 const KEY_FIELDS: [&str; 2] = [".id", ".name"];

@@ -11,7 +11,7 @@ use crate::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::error::{Error, Result};
 use crate::kv_client::Range;
-use crate::tasks::Reading;
+use crate::tasks::PendingRead;
 use crate::watch::{Staleness, Update, Watch};
 
 const OP: &str = "config.watch";
@@ -26,7 +26,7 @@ pub struct ConfigWatch {
     /// The age of the cached document that the watch started with. None for all later documents.
     age: Option<Duration>,
     /// The pending read that checks whether the configuration is still deleted.
-    is_stored: Reading<Option<Result<bool>>>,
+    is_stored: PendingRead<Option<Result<bool>>>,
 }
 
 impl EtcdSource {
@@ -64,7 +64,7 @@ impl EtcdSource {
             tracker,
             fallback: self.known.cache.fallback(),
             age: None,
-            is_stored: Reading::none(),
+            is_stored: PendingRead::none(),
         })
     }
 }
@@ -112,7 +112,7 @@ impl ConfigWatch {
                 () = self.source.client.tasks().closing() => return Err(Error::closed(OP)),
                 update = self.watch.try_next() => {
                     // Discard a deletion check that started before this update.
-                    self.is_stored = Reading::none();
+                    self.is_stored = PendingRead::none();
                     let update = update.map_err(|error| {
                         self.confirm();
                         self.fallback.end();

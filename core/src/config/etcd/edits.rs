@@ -8,7 +8,7 @@ use super::{name, plan};
 use crate::config::document::Document;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
-use crate::config::written::{Written, WrittenMap};
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::error::{Error, ErrorKind, Result, printable};
 
 /// What [`Editor::set`] has found.
@@ -19,7 +19,7 @@ pub enum Replaced {
     /// There was no value at the path.
     NoValue,
     /// The previous value; null if it was not valid YAML.
-    Value(Written),
+    Value(RawValue),
 }
 
 /// What [`Editor::delete`] does with keys that may belong to a configuration with a longer name, such as `billing/eu`.
@@ -110,16 +110,16 @@ impl Editor<'_> {
     ///
     /// # Errors
     /// InvalidArgument if other values would be lost. Malformed if the path leads into a value that is not valid YAML.
-    pub async fn set(&self, path: &str, value: &Written) -> Result<Replaced> {
+    pub async fn set(&self, path: &str, value: &RawValue) -> Result<Replaced> {
         const OP: &str = "config.set";
         let change = |stored: &Stored| {
             let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(path));
-            if let Some((key, error)) = stored.malformed().find(is_below).filter(|_| !matches!(value, Written::Map(_)))
+            if let Some((key, error)) = stored.malformed().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
             {
                 return Err(malformed(OP, &self.0.prefix, key, error));
             }
             let insert =
-                |root: &mut WrittenMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
+                |root: &mut RawMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
             let (leaves, before) = self.changed(OP, stored, path, insert)?;
             let missing = if stored.leaves.is_empty() { Replaced::NoConfiguration } else { Replaced::NoValue };
             Ok((leaves, before.map_or(missing, Replaced::Value)))
@@ -170,7 +170,7 @@ impl Editor<'_> {
         op: &'static str,
         stored: &Stored,
         path: &str,
-        change: impl FnOnce(&mut WrittenMap) -> Result<T>,
+        change: impl FnOnce(&mut RawMap) -> Result<T>,
     ) -> Result<(Leaves, T)> {
         if path.split('.').any(|part| part.trim().is_empty()) {
             return Err(Error::invalid(op, "path", format_args!("{path:?} has an empty part")));
@@ -189,9 +189,9 @@ impl Editor<'_> {
             }
         }
         let stored = with_null_for_malformed(stored);
-        let mut root = (*stored.readable(&self.0.prefix).written()).clone();
+        let mut root = (*stored.readable(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
-        let mut leaves = plan::leaves(&Document::from_written(root).leaves(op)?, &stored.leaves);
+        let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
         leaves.extend(unreadable);
         Ok((leaves, result))
     }

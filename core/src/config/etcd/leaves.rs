@@ -7,7 +7,7 @@ use super::name;
 use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
-use crate::config::written::Written;
+use crate::config::raw_value::RawValue;
 use crate::config::yaml::{self, YamlError};
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KeyValue, Snapshot};
@@ -20,7 +20,7 @@ pub(super) type Leaves = BTreeMap<Vec<u8>, Leaf>;
 pub(super) struct Leaf {
     /// The stored text, so that it can be stored again as it is.
     pub(super) text: Arc<[u8]>,
-    pub(super) value: Result<Written, YamlError>,
+    pub(super) value: Result<RawValue, YamlError>,
     /// Warnings about probable mistakes in the text.
     pub(super) warnings: Vec<YamlError>,
     /// The keys that lead to the value, if the text names them.
@@ -110,7 +110,7 @@ impl Stored {
             }
         }
         let root = unflatten(flat.into_iter().map(|(path, (name, value))| (path, name, value)));
-        Document::from_written(root).with_revision(self.revision).with_warnings(warnings)
+        Document::from_raw(root).with_revision(self.revision).with_warnings(warnings)
     }
 
     /// An empty key marks an empty document; its value has no meaning.

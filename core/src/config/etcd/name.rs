@@ -7,13 +7,13 @@ use std::fmt::Write;
 
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
-use crate::config::written::Written;
+use crate::config::raw_value::RawValue;
 use crate::config::yaml;
 
 pub(super) const START: &str = " # [";
 
 /// The keys that a stored text names. None if there is no such comment, or if it names another path.
-pub(super) fn read(path: &str, text: &str, value: &Written) -> Option<Vec<String>> {
+pub(super) fn read(path: &str, text: &str, value: &RawValue) -> Option<Vec<String>> {
     let (before, _) = text.rsplit_once(START)?;
     let name: Vec<String> = serde_json::from_str(text.get(before.len() + START.len() - 1..)?).ok()?;
     let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path;

@@ -13,7 +13,7 @@ use crate::config::flatten::flat;
 use crate::config::source::{ConfigChange, SourceWatch, changed_paths};
 use crate::config::value::Map;
 use crate::error::{ErrorKind, Result};
-use crate::tasks::Reading;
+use crate::tasks::PendingRead;
 
 /// Saving a file causes several events. The file is read once there has been no event for this long, but at the latest
 /// after `MAX_SETTLING`.
@@ -31,7 +31,7 @@ pub(super) struct FileWatch {
     source: FileSource,
     notifications: Arc<Notifications>,
     /// The pending read of the file. Its result includes the time until the next read without a notification.
-    reading: Reading<Result<(Duration, Result<Document>)>>,
+    reading: PendingRead<Result<(Duration, Result<Document>)>>,
     /// When to read the file next.
     due: Instant,
     /// When the first event came since the file was last read.
@@ -56,7 +56,7 @@ impl FileWatch {
         Self {
             source,
             notifications: Arc::default(),
-            reading: Reading::none(),
+            reading: PendingRead::none(),
             due: Instant::now(),
             unsettled_since: None,
             missing_since: None,
@@ -71,7 +71,7 @@ impl FileWatch {
                 biased;
                 () = self.notifications.changed() => {
                     // Discard a read that started before this change.
-                    self.reading = Reading::none();
+                    self.reading = PendingRead::none();
                     let now = Instant::now();
                     let since = *self.unsettled_since.get_or_insert(now);
                     self.due = (now + SETTLING).min(since + MAX_SETTLING);

@@ -11,7 +11,7 @@ use notify::event::{AccessKind, AccessMode, ModifyKind};
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use tokio::sync::Notify;
 
-use super::{Place, links};
+use super::{FileState, links};
 
 use crate::sync::locked;
 
@@ -58,7 +58,7 @@ impl Notifications {
     ///
     /// Must be called on a thread that blocks the application's signals, because the watcher's thread inherits the
     /// signal mask.
-    pub(super) fn follow(&self, place: &Place) -> bool {
+    pub(super) fn follow(&self, place: &FileState) -> bool {
         let mut state = locked(&self.state);
         match self.try_follow(&mut state.watched, &place.file) {
             Ok(()) => true,

@@ -7,8 +7,8 @@
 use std::char::decode_utf16;
 
 use crate::config::change::Change;
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
-use crate::config::written::{Written, WrittenMap};
 use crate::config::yaml::{self, Parsed, YamlError};
 
 /// The letters that have the same byte in all Windows code pages for Latin scripts (1250, 1252, 1254, 1257, 1258).
@@ -77,10 +77,10 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
 
 /// Returns the content of a file with changes of its document, and with its comments, order, format and encoding. None
 /// if that is impossible. `wanted` is the changed document, with the text of its scalars.
-pub(super) fn edit(bytes: &[u8], changes: &[Change], wanted: &WrittenMap) -> Option<Vec<u8>> {
+pub(super) fn edit(bytes: &[u8], changes: &[Change], wanted: &RawMap) -> Option<Vec<u8>> {
     let file = decode(bytes).ok()?;
     let text = if changes.is_empty() { file.text.clone() } else { yaml::edit_document(&file.text, changes)? };
-    let text = yaml::restore_written_form(&text, &Written::Map(wanted.clone()))?;
+    let text = yaml::restore_written_form(&text, &RawValue::Map(wanted.clone()))?;
     let edited = file.encode(&text)?;
     // A new letter may be unreadable in a code page.
     (file.encoding != Encoding::CodePage || decode(&edited).is_ok_and(|edited| edited.text == text)).then_some(edited)

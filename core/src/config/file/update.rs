@@ -4,13 +4,13 @@ use std::io;
 use std::time::Duration;
 
 use super::save::NewFile;
-use super::{Place, SAVE, text};
+use super::{FileState, SAVE, text};
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::config::flatten::check;
+use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
-use crate::config::written::WrittenMap;
 use crate::config::yaml;
 use crate::error::{Error, ErrorKind, Result};
 
@@ -20,14 +20,12 @@ const MAX_TRIES: usize = 100;
 /// How long a file that had values may be missing or empty, because somebody may be writing it.
 const WRITE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-impl Place {
+impl FileState {
     /// Saves `document` to the file. Replaces a file that cannot be read.
     pub(super) fn save(&self, document: &Document) -> Result<Document> {
         let root = document.nested();
         check(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
-        self.update(Some(&document.written()), |stored| {
-            Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root))
-        })
+        self.update(Some(&document.raw()), |stored| Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root)))
     }
 
     /// Saves a document if there is no file.
@@ -57,7 +55,7 @@ impl Place {
     /// scalars.
     pub(super) fn update(
         &self,
-        whole: Option<&WrittenMap>,
+        whole: Option<&RawMap>,
         changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>,
     ) -> Result<Document> {
         for _ in 0..MAX_TRIES {
@@ -66,7 +64,7 @@ impl Place {
             let stored = written.map(|bytes| self.parse(bytes)).transpose();
             let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
             let changes = changes(root)?;
-            let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::written).unwrap_or_default();
+            let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
             let mut wanted = whole.unwrap_or(&before).clone();
             match whole {
                 Some(_) => wanted.keep_texts_of(&before),

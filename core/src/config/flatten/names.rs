@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::MAX_DEPTH;
 use crate::config::letter_case::lower;
-use crate::config::written::{Written, WrittenMap};
+use crate::config::raw_value::{RawMap, RawValue};
 
 /// The keys that a path is read as, unless the leaf has a name: its parts. A path with an empty part or too many parts
 /// is one key.
@@ -21,8 +21,8 @@ pub(crate) fn natural(path: &str) -> impl Iterator<Item = &str> {
 ///
 /// If a path has a value and others below it, the others become keys with dots. A null or an empty map at that path is
 /// dropped instead.
-pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, Written)>) -> WrittenMap {
-    let (mut root, mut names, mut unnamed) = (WrittenMap::default(), Names::default(), Vec::new());
+pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, RawValue)>) -> RawMap {
+    let (mut root, mut names, mut unnamed) = (RawMap::default(), Names::default(), Vec::new());
     for (path, name, value) in leaves {
         match name {
             Some(name) => {
@@ -76,21 +76,21 @@ impl Names {
     }
 }
 
-fn insert(map: &mut WrittenMap, keys: &[String], from_dots: bool, value: Written) {
+fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
     let Some((key, rest)) = keys.split_first() else { return };
-    let gives_way = |value: &Written| match value {
-        Written::Scalar { value, .. } => value.is_null(),
-        Written::Map(map) => map.entries.is_empty(),
-        Written::List(_) | Written::Variable { .. } => false,
+    let gives_way = |value: &RawValue| match value {
+        RawValue::Scalar { value, .. } => value.is_null(),
+        RawValue::Map(map) => map.entries.is_empty(),
+        RawValue::List(_) | RawValue::Variable { .. } => false,
     };
     if !rest.is_empty() {
-        let new = || Written::Map(WrittenMap { from_dots, ..WrittenMap::default() });
+        let new = || RawValue::Map(RawMap { from_dots, ..RawMap::default() });
         let slot = map.entries.entry(key.clone()).or_insert_with(new);
-        if gives_way(slot) && !matches!(slot, Written::Map(_)) {
+        if gives_way(slot) && !matches!(slot, RawValue::Map(_)) {
             *slot = new();
         }
         return match slot {
-            Written::Map(below) => {
+            RawValue::Map(below) => {
                 below.from_dots &= from_dots;
                 insert(below, rest, from_dots, value);
             }
@@ -98,12 +98,12 @@ fn insert(map: &mut WrittenMap, keys: &[String], from_dots: bool, value: Written
         };
     }
     match (map.entries.get_mut(key), value) {
-        (Some(Written::Map(below)), Written::Map(more)) => {
+        (Some(RawValue::Map(below)), RawValue::Map(more)) => {
             for (key, value) in more.entries {
                 below.entries.entry(key).or_insert(value);
             }
         }
-        (Some(Written::Map(below)), value) if !below.entries.is_empty() => {
+        (Some(RawValue::Map(below)), value) if !below.entries.is_empty() => {
             if !gives_way(&value) {
                 let below = std::mem::take(&mut below.entries);
                 map.entries.insert(key.clone(), value);

@@ -81,9 +81,9 @@ fn leaves_are_stored_under_lower_case_dotted_paths() {
 fn a_path_without_a_name_takes_over_those_of_its_neighbours() {
     let named = |path: &str, name: &[&str]| {
         let name = name.iter().map(|key| (*key).to_owned()).collect();
-        (path.to_owned(), Some(name), Written::from(&Value::from(1)))
+        (path.to_owned(), Some(name), RawValue::from(&Value::from(1)))
     };
-    let unnamed = |path: &str| (path.to_owned(), None, Written::from(&Value::from(2)));
+    let unnamed = |path: &str| (path.to_owned(), None, RawValue::from(&Value::from(2)));
     let read = |leaves: Vec<_>| crate::config::Document::new(unflatten(leaves).values()).to_json();
     let app = named("labels.k8s.io/app", &["Labels", "k8s.io/app"]);
     assert_eq!(read(vec![unnamed("labels.k8s.io/b"), app.clone()]), r#"{"Labels":{"k8s.io/app":1,"k8s.io/b":2}}"#);
@@ -96,7 +96,7 @@ fn a_path_without_a_name_takes_over_those_of_its_neighbours() {
 fn names_that_contradict_each_other_lose_no_value() {
     let leaf = |name: &[&str], value: i64| {
         let name: Vec<_> = name.iter().map(|key| (*key).to_owned()).collect();
-        (lower(&name.join(".")), Some(name), Written::from(&Value::from(value)))
+        (lower(&name.join(".")), Some(name), RawValue::from(&Value::from(value)))
     };
     let root = unflatten([leaf(&["a"], 1), leaf(&["a", "b"], 2), leaf(&["A", "b"], 3)]).values();
     assert_eq!(root, map([("a", 1.into()), ("a.b", 2.into()), ("A", map([("b", 3.into())]).into())]));
@@ -105,7 +105,7 @@ fn names_that_contradict_each_other_lose_no_value() {
 #[test]
 fn an_empty_document_is_one_leaf() {
     let leaves = flatten("test", &Map::new(), None).unwrap();
-    assert_eq!(leaves[""], Leaf { value: Written::Map(WrittenMap::default()), name: None });
+    assert_eq!(leaves[""], Leaf { value: RawValue::Map(RawMap::default()), name: None });
     assert_eq!(read(&leaves), Map::new());
 }
 

@@ -8,14 +8,14 @@ use super::kinds::without_field;
 use super::last_accepted::LastAccepted;
 use super::layers::{Generation, Layers};
 use super::merge::with_known_names;
-use super::shared_state::{InForce, READ, SharedState, WRITE};
+use super::shared_state::{Active, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::config::lookup::value_at;
+use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
-use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 
 /// A merged document. The caller converts it to its own type, validates it, and accepts or refuses it. Dropping it
@@ -25,9 +25,9 @@ pub struct Candidate<V> {
     generation: Generation,
     document: Document,
     /// The merged document without the defaults of untagged enums, if there are any.
-    without_defaults: Option<WrittenMap>,
+    without_defaults: Option<RawMap>,
     /// The document of the base in it.
-    base: Arc<WrittenMap>,
+    base: Arc<RawMap>,
     /// The revisions of the documents of all sources.
     revisions: Vec<i64>,
     /// What must be stored when the candidate is accepted.
@@ -56,7 +56,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     }
 
     fn checked(self) -> Result<Self> {
-        match self.shared.settings().mismatches(&self.document.written()).refusal() {
+        match self.shared.settings().mismatches(&self.document.raw()).refusal() {
             Some(why) => self.fall_back(why),
             None => Ok(self),
         }
@@ -72,7 +72,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         Ok(Self {
             shared: Arc::clone(shared),
             generation: layers.next_generation(),
-            document: Document::from_written(shared.merged(layers, &base)),
+            document: Document::from_raw(shared.merged(layers, &base)),
             without_defaults: shared.merged_without_untagged(layers, &base),
             revisions: layers.sources().iter().map(SourceState::revision).collect(),
             base,
@@ -87,18 +87,18 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         &self.document
     }
 
-    pub(super) fn without_defaults(&self) -> Option<&WrittenMap> {
+    pub(super) fn without_defaults(&self) -> Option<&RawMap> {
         self.without_defaults.as_ref()
     }
 
-    /// Puts the configuration in force, unless a newer one is. If it comes from [`Engine::write`], it is stored first.
+    /// Activates the configuration, unless a newer one is. If it comes from [`Engine::write`], it is stored first.
     /// `document` is `value` converted back to a document, so it lacks values for which the caller's type has no field.
     ///
     /// # Errors
-    /// Those of saving, for a candidate from [`Engine::write`]. The configuration in force then stays.
+    /// Those of saving, for a candidate from [`Engine::write`]. The active configuration then stays.
     ///
     /// # Cancel safety
-    /// When the future is dropped, a written configuration may or may not be stored; it is not in force.
+    /// When the future is dropped, a written configuration may or may not be stored; it is not active.
     ///
     /// [`Engine::write`]: super::engine::Engine::write
     pub async fn accept(self, document: Document, value: V) -> Result<()> {
@@ -121,13 +121,13 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
             None => None,
         };
-        let (document, merged, base) = (document.nested().clone(), merged.written(), Some(base));
+        let (document, merged, base) = (document.nested().clone(), merged.raw(), Some(base));
         warn(&shared, &merged, &document);
-        shared.put_in_force(InForce { generation, document, merged, base, value });
+        shared.activate(Active { generation, document, merged, base, value });
         drop(saving);
         if let Some((error, age)) = replaces {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");
-            if shared.in_force().generation == generation {
+            if shared.active().generation == generation {
                 shared.layers().fell_back(error, age);
             }
             return Ok(());
@@ -143,11 +143,11 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// That of the refusal if there is none, or if it may not be used.
     pub fn fall_back(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
-        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.written(), self.generation.epoch);
+        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.epoch);
         let error = self.refuse(why);
         let next = shared.layers().with_documents(&documents, |layers| Self::unchecked(&shared, layers, None))?;
-        let (merged, in_force) = (next.document.written(), shared.in_force());
-        let replaces_another = in_force.base.is_some() && merged != in_force.merged;
+        let (merged, active) = (next.document.raw(), shared.active());
+        let replaces_another = active.base.is_some() && merged != active.merged;
         if merged == refused || next.generation.epoch != epoch || replaces_another {
             return Err(error);
         }
@@ -171,7 +171,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         missing.map(describe).collect()
     }
 
-    /// Refuses the configuration. The one in force stays, and the log reports the reason. So does
+    /// Refuses the configuration. The active one stays, and the log reports the reason. So does
     /// [`Engine::last_error`], unless the candidate comes from [`Engine::write`]: then the stored configuration is still in
     /// force. Returns the error for the caller of `read` or `write`.
     ///
@@ -203,7 +203,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
         }
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
-        tracing::warn!(%error, "the configuration in force stays");
+        tracing::warn!(%error, "the active configuration stays");
         let mut layers = self.shared.layers();
         if layers.epoch() == self.generation.epoch && self.edit.is_none() {
             layers.refused(error.clone());
@@ -214,7 +214,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
 
 /// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has
 /// converted it.
-fn warn<V: Clone>(shared: &SharedState<V>, merged: &WrittenMap, accepted: &Map) {
+fn warn<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted: &Map) {
     let settings = shared.settings();
     let mut warnings = settings.mismatches(merged).tolerated;
     if !settings.overrides.nested().is_empty() {
@@ -222,7 +222,7 @@ fn warn<V: Clone>(shared: &SharedState<V>, merged: &WrittenMap, accepted: &Map) 
             true => (accepted, "matches no field that the configuration serializes, and probably has no effect"),
             false => (settings.defaults.nested(), "matches no field of the defaults"),
         };
-        let unknown = without_field(&with_known_names(&settings.overrides.written(), &fields.into()), fields);
+        let unknown = without_field(&with_known_names(&settings.overrides.raw(), &fields.into()), fields);
         warnings.extend(unknown.iter().map(|path| format!("the override {path:?} {effect}")));
     }
     let warnings = shared.layers().new_warnings(warnings);

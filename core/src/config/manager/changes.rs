@@ -1,17 +1,17 @@
-//! Reports changes of the configuration in force to handlers.
+//! Reports changes of the active configuration to handlers.
 
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::shared_state::{InForce, SharedState};
+use super::shared_state::{Active, SharedState};
 
-/// A change of the configuration in force.
+/// A change of the active configuration.
 #[derive(Clone, Debug)]
 pub struct Change<V> {
     /// The previous configuration that this listener has received.
     pub old: V,
-    /// The configuration in force.
+    /// The active configuration.
     pub new: V,
 }
 
@@ -19,12 +19,12 @@ pub struct Change<V> {
 pub struct Changes<V> {
     shared: Arc<SharedState<V>>,
     updates: watch::Receiver<()>,
-    last: Arc<InForce<V>>,
+    last: Arc<Active<V>>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Changes<V> {
     pub(super) fn new(shared: &Arc<SharedState<V>>) -> Self {
-        Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.in_force() }
+        Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.active() }
     }
 
     /// Waits for the next change, without a timeout. Returns None after a reset.
@@ -45,7 +45,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
 
     /// Returns a change that has already happened, without waiting.
     pub fn try_next(&mut self) -> Option<Change<V>> {
-        let now = self.shared.in_force();
+        let now = self.shared.active();
         if now.generation.epoch != self.last.generation.epoch || now.generation == self.last.generation {
             return None;
         }
@@ -55,11 +55,11 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
     }
 
     pub(super) fn has_changes(&self) -> bool {
-        !self.is_over() && self.shared.in_force().generation != self.last.generation
+        !self.is_over() && self.shared.active().generation != self.last.generation
     }
 
     /// Whether the manager was reset since this listener was created.
     fn is_over(&self) -> bool {
-        self.shared.in_force().generation.epoch != self.last.generation.epoch
+        self.shared.active().generation.epoch != self.last.generation.epoch
     }
 }

@@ -13,15 +13,15 @@ use super::changes::Changes;
 use super::flags::{self, Arguments, Flag, FlagOptions};
 use super::kinds::has_field;
 use super::setup::{SavedDefaults, Settings, Setup};
-use super::shared_state::{InForce, READ, SharedState, WRITE};
+use super::shared_state::{Active, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, blind_leaf_edits, find, leaf_edits, own, without};
+use crate::config::edit::{Edit, find, leaf_edits, own, unconditional_leaf_edits, without};
 use crate::config::flatten::check;
+use crate::config::raw_value::RawMap;
 use crate::config::value::{Map, Value};
-use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
@@ -39,9 +39,9 @@ const STILL_WATCHED: &str =
 pub struct Engine<V>(Arc<SharedState<V>>);
 
 /// A configuration that a program has received, as the start of a change.
-pub struct Given<V>(Arc<InForce<V>>);
+pub struct Snapshot<V>(Arc<Active<V>>);
 
-impl<V> Given<V> {
+impl<V> Snapshot<V> {
     /// The configuration.
     pub fn value(&self) -> &V {
         &self.0.value
@@ -49,9 +49,9 @@ impl<V> Given<V> {
 
     /// The same as a document, which knows how its values were written.
     pub fn document(&self) -> Document {
-        let mut written = WrittenMap::from(&self.0.document);
-        written.keep_texts_of(&self.0.merged);
-        Document::from_written(written)
+        let mut raw = RawMap::from(&self.0.document);
+        raw.keep_texts_of(&self.0.merged);
+        Document::from_raw(raw)
     }
 }
 
@@ -74,7 +74,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         self.0.settings()
     }
 
-    /// The configuration in force: the last accepted one, or the defaults. Never waits.
+    /// The active configuration: the last accepted one, or the defaults. Never waits.
     pub fn get(&self) -> V {
         self.0.value()
     }
@@ -112,9 +112,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         options: &FlagOptions,
     ) -> Result<Arguments<A>> {
         let flags = self.flags(options)?;
-        let (given, rest) = flags::split(&flags, args)?;
+        let (snapshot, rest) = flags::split(&flags, args)?;
         let mut layers = self.0.layers();
-        given.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
+        snapshot.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
         Ok(Arguments { rest, help: flags::help(&flags) })
     }
 
@@ -176,10 +176,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
     }
 
-    /// Returns the configuration that would be in force if `document` were stored in the base. Accepting the candidate
+    /// Returns the configuration that would be active if `document` were stored in the base. Accepting the candidate
     /// stores it.
     ///
-    /// Only what differs from the configuration in force is stored, in the newest document of the base. So values that
+    /// Only what differs from the active configuration is stored, in the newest document of the base. So values that
     /// others have changed since stay, and so do those that come from a layer above the base.
     ///
     /// # Errors
@@ -190,16 +190,16 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Cancel safety
     /// Safe.
     pub async fn write(&self, document: Document) -> Result<Candidate<V>> {
-        self.write_to(&self.given(), document, false).await
+        self.write_to(&self.snapshot(), document, false).await
     }
 
-    /// As [`Engine::write`], for a document that was made from `given`, and not from the configuration in force now. If
+    /// As [`Engine::write`], for a document that was made from `snapshot`, and not from the active configuration now. If
     /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and the former value of an
     /// overlay counts as a change by the program.
     ///
     /// # Errors
     /// See [`Engine::write`].
-    pub async fn write_to(&self, given: &Given<V>, document: Document, is_strict: bool) -> Result<Candidate<V>> {
+    pub async fn write_to(&self, snapshot: &Snapshot<V>, document: Document, is_strict: bool) -> Result<Candidate<V>> {
         check(WRITE, document.nested())?;
         let loaded = if self.0.layers().has_read() {
             self.0.load(0, MissingBase::Leave).await
@@ -208,17 +208,17 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             self.0.load_all(MissingBase::Leave).await
         };
         loaded.map_err(|error| error.with_op(WRITE))?;
-        let (given, settings) = (&given.0, self.settings());
-        let upper = self.0.layers().upper(&given.merged, &settings.overrides.written()).values();
+        let (snapshot, settings) = (&snapshot.0, self.settings());
+        let upper = self.0.layers().upper(&snapshot.merged, &settings.overrides.raw()).values();
         let wanted = &mut document.nested().clone();
         if !is_strict {
-            let paths = self.0.former_values().remove_from(wanted, &given.document, &upper)?;
+            let paths = self.0.former_values().remove_from(wanted, &snapshot.document, &upper)?;
             if !paths.is_empty() {
                 tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
             }
         }
-        let (changes, stored) = (difference(&given.document, wanted), self.0.layers().base().values());
-        let secrets = self.0.former_values().check_secrets(settings, &given.document, &changes, &upper, &stored);
+        let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().values());
+        let secrets = self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
         let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
         let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
         for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
@@ -228,19 +228,21 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 "a removed value stays: a higher layer sets it"
             );
         }
-        let mut whole = own(wanted, &given.document, &upper);
+        let mut whole = own(wanted, &snapshot.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
             SavedDefaults::Only(_) => whole = without(&whole, &settings.unsaved_defaults()),
             SavedDefaults::None | SavedDefaults::NoneOf(_) => whole = without(&whole, settings.defaults.nested()),
         }
-        let known = given.base.as_ref().map(|base| Arc::new(base.values()));
+        let known = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
         let mut changed = if known.is_some() {
-            leaf_edits(&given.document, wanted)
+            leaf_edits(&snapshot.document, wanted)
         } else {
-            blind_leaf_edits(&given.document, wanted, &whole)
+            unconditional_leaf_edits(&snapshot.document, wanted, &whole)
         };
-        if let Some(leaf) = changed.iter().find(|leaf| leaf.replaces_other_spelling(&given.document, wanted, &stored)) {
+        if let Some(leaf) =
+            changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored))
+        {
             secrets?;
             let why = format!("{:?} is stored already, and was read in another spelling", leaf.change.path.join("."));
             return Err(Error::invalid(WRITE, "document", why));
@@ -249,23 +251,23 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             changed.retain(|leaf| leaf.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
             changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
         }
-        let foreign = settings.foreign(&given.merged, given.base.as_deref());
+        let foreign = settings.foreign(&snapshot.merged, snapshot.base.as_deref());
         let candidate =
             Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
         // After the checks of lists, whose errors say more.
         secrets?;
         // A higher layer may hide a wrong value from the candidate.
-        let mut written = (*document.written()).clone();
-        settings.conform(&mut written);
-        match settings.mismatches(&written).refusal() {
+        let mut raw = (*document.raw()).clone();
+        settings.conform(&mut raw);
+        match settings.mismatches(&raw).refusal() {
             Some(why) => Err(candidate.refuse(why)),
             None => Ok(candidate),
         }
     }
 
-    /// The configuration in force, for [`Engine::write_to`].
-    pub fn given(&self) -> Given<V> {
-        Given(self.0.in_force())
+    /// The active configuration, for [`Engine::write_to`].
+    pub fn snapshot(&self) -> Snapshot<V> {
+        Snapshot(self.0.active())
     }
 
     /// Watches all sources that can be watched. Call [`Engine::read`] first. No change in between is missed, because
@@ -277,12 +279,12 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         Watch::start(&self.0)
     }
 
-    /// The changes of the configuration in force, from now on.
+    /// The changes of the active configuration, from now on.
     pub fn changes(&self) -> Changes<V> {
         Changes::new(&self.0)
     }
 
-    /// Why the configuration in force may not be the newest; None if nothing is known to be wrong.
+    /// Why the active configuration may not be the newest; None if nothing is known to be wrong.
     pub fn last_error(&self) -> Option<Error> {
         let layers = self.0.layers();
         let sources = || layers.sources().iter().zip(&self.settings().sources);
@@ -307,7 +309,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         layers.last_problem().or_else(lost).or_else(slow).or_else(cached)
     }
 
-    /// For how long there may have been a newer configuration than the one in force. Zero while all sources are watched
+    /// For how long there may have been a newer configuration than the active one. Zero while all sources are watched
     /// and can be read; None before the base was read.
     pub fn age(&self) -> Option<Duration> {
         self.0.layers().age()

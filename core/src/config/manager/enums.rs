@@ -9,8 +9,8 @@
 use serde::de::DeserializeOwned;
 
 use crate::config::de::Node;
+use crate::config::raw_value::{RawMap, RawValue, Variant};
 use crate::config::value::Value;
-use crate::config::written::{Variant, Written, WrittenMap};
 
 /// The keys that lead to a map in the defaults.
 pub(super) type Path = Vec<String>;
@@ -26,14 +26,14 @@ pub(super) struct Enums {
 
 impl Enums {
     /// Finds the enums in the defaults of a `T`.
-    pub(super) fn of<T: DeserializeOwned>(defaults: WrittenMap) -> Self {
+    pub(super) fn of<T: DeserializeOwned>(defaults: RawMap) -> Self {
         let mut found = Self::default();
-        found.add::<T>(&mut Written::Map(defaults), Path::new());
+        found.add::<T>(&mut RawValue::Map(defaults), Path::new());
         found
     }
 
-    fn add<T: DeserializeOwned>(&mut self, defaults: &mut Written, path: Path) {
-        let Some(Written::Map(map)) = value_at(defaults, &path) else { return };
+    fn add<T: DeserializeOwned>(&mut self, defaults: &mut RawValue, path: Path) {
+        let Some(RawValue::Map(map)) = value_at(defaults, &path) else { return };
         let texts: Vec<_> = map.entries.iter().filter_map(|(key, value)| Some((key.clone(), text(value)?))).collect();
         let keys: Vec<_> = map.entries.keys().cloned().collect();
         let expected = error_with::<T>(defaults, &path, Value::Bool(true));
@@ -58,26 +58,26 @@ impl Enums {
     }
 }
 
-fn text(value: &Written) -> Option<String> {
+fn text(value: &RawValue) -> Option<String> {
     match value {
-        Written::Scalar { value: Value::Text(text), .. } => Some(text.clone()),
+        RawValue::Scalar { value: Value::Text(text), .. } => Some(text.clone()),
         _ => None,
     }
 }
 
 /// The value at a path.
-pub(super) fn value_at<'a>(value: &'a mut Written, path: &[String]) -> Option<&'a mut Written> {
+pub(super) fn value_at<'a>(value: &'a mut RawValue, path: &[String]) -> Option<&'a mut RawValue> {
     match (path.split_first(), value) {
         (None, value) => Some(value),
-        (Some((key, rest)), Written::Map(map)) => value_at(map.entries.get_mut(key)?, rest),
+        (Some((key, rest)), RawValue::Map(map)) => value_at(map.entries.get_mut(key)?, rest),
         _ => None,
     }
 }
 
 /// The error of deserializing the defaults as `T` with `value` at `path`. Empty if that succeeds.
-fn error_with<T: DeserializeOwned>(defaults: &mut Written, path: &[String], value: Value) -> String {
-    let mut value = Written::from(&value);
-    let mut swap = |defaults: &mut Written| {
+fn error_with<T: DeserializeOwned>(defaults: &mut RawValue, path: &[String], value: Value) -> String {
+    let mut value = RawValue::from(&value);
+    let mut swap = |defaults: &mut RawValue| {
         if let Some(place) = value_at(defaults, path) {
             std::mem::swap(place, &mut value);
         }

@@ -9,24 +9,24 @@ use serde::Deserialize;
 use super::merge::{merge_into, with_known_names};
 use crate::config::de::Node;
 use crate::config::letter_case::fold;
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
-use crate::config::written::{Written, WrittenMap};
 use crate::config::yaml;
 use crate::error::{Error, Result};
 
 /// The values of environment variables, or of command-line flags.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Environment {
-    pub(super) values: WrittenMap,
+    pub(super) values: RawMap,
     /// The normalized path of each value, and its variable.
     variables: Vec<(String, String)>,
 }
 
 impl Environment {
     /// Sets the value at a path, as given by the flag `name`.
-    pub(super) fn insert(&mut self, path: &[String], name: &str, value: Written) {
-        let nest = |value, key: &String| Written::map([(key.clone(), value)].into());
-        if let Written::Map(map) = path.iter().rev().fold(value, nest) {
+    pub(super) fn insert(&mut self, path: &[String], name: &str, value: RawValue) {
+        let nest = |value, key: &String| RawValue::map([(key.clone(), value)].into());
+        if let RawValue::Map(map) = path.iter().rev().fold(value, nest) {
             merge_into(&mut self.values, map);
         }
         self.variables.retain(|(_, other)| other != name);
@@ -97,8 +97,8 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn map(&mut self, above: &Names, path: &str, defaults: &Map) -> Result<WrittenMap> {
-        let mut found = WrittenMap::default();
+    fn map(&mut self, above: &Names, path: &str, defaults: &Map) -> Result<RawMap> {
+        let mut found = RawMap::default();
         for (key, default) in defaults {
             let parts = [key.replace(['.', '-'], "_"), in_words(key), fold(key).replace('.', "_")];
             let names: Names = std::array::from_fn(|at| format!("{}{}", above[at], parts[at]));
@@ -110,18 +110,18 @@ impl Reader<'_> {
                 // The variable of an entry has precedence over that of the whole map.
                 let entries = self.map(&names.map(|name| name + "_"), &path, below)?;
                 let mut map = match value {
-                    Some(Written::Map(map)) => with_known_names(&map, &below.into()),
-                    _ => WrittenMap::default(),
+                    Some(RawValue::Map(map)) => with_known_names(&map, &below.into()),
+                    _ => RawMap::default(),
                 };
                 merge_into(&mut map, entries);
-                value = (!map.entries.is_empty()).then_some(Written::Map(map));
+                value = (!map.entries.is_empty()).then_some(RawValue::Map(map));
             }
             found.entries.extend(value.map(|value| (key.clone(), value)));
         }
         Ok(found)
     }
 
-    fn value(&mut self, names: &Names, path: &str, default: &Value) -> Result<Option<Written>> {
+    fn value(&mut self, names: &Names, path: &str, default: &Value) -> Result<Option<RawValue>> {
         let variable = |name: &String| {
             let name = name.to_uppercase();
             (self.look_up)(&name).filter(|value| !value.is_empty()).map(|value| (name, value))
@@ -157,7 +157,7 @@ pub(super) fn in_words(key: &str) -> String {
 
 /// Converts a string to the type of the default. A null default does not determine a type, so the string is kept; it can be
 /// converted to any type later.
-pub(super) fn parse(text: &str, default: &Value) -> Result<Written, &'static str> {
+pub(super) fn parse(text: &str, default: &Value) -> Result<RawValue, &'static str> {
     let node = Node::from(text);
     let value = match default {
         Value::Bool(_) => bool::deserialize(node).map(Value::from).map_err(|_| "must be true or false")?,
@@ -170,13 +170,15 @@ pub(super) fn parse(text: &str, default: &Value) -> Result<Written, &'static str
         Value::Null => {
             let parsed = yaml::read(text).ok().filter(|_| text.trim_start().starts_with(['[', '{']));
             match parsed.map(|parsed| Box::new(parsed.value)) {
-                Some(parsed) => return Ok(Written::Variable { text: text.to_owned(), parsed }),
+                Some(parsed) => return Ok(RawValue::Variable { text: text.to_owned(), parsed }),
                 None => text.into(),
             }
         }
         Value::List(_) | Value::Map(_) => {
             return match (default, yaml::read(text).map(|parsed| parsed.value)) {
-                (Value::List(_), Ok(list @ Written::List(_))) | (Value::Map(_), Ok(list @ Written::Map(_))) => Ok(list),
+                (Value::List(_), Ok(list @ RawValue::List(_))) | (Value::Map(_), Ok(list @ RawValue::Map(_))) => {
+                    Ok(list)
+                }
                 (Value::List(_), _) => Err("must be a list: [a, b]"),
                 _ => Err("must be a map: {a: b}"),
             };

@@ -7,8 +7,8 @@ use super::environment::{in_words, parse};
 use crate::config::duration::parse_duration;
 use crate::config::json;
 use crate::config::letter_case::fold;
+use crate::config::raw_value::RawValue;
 use crate::config::value::{Map, Value};
-use crate::config::written::Written;
 use crate::error::{Error, Result};
 
 const OP: &str = "config.flags";
@@ -170,7 +170,7 @@ impl Flag {
     ///
     /// # Errors
     /// InvalidArgument, with the name of the flag and without the value.
-    pub(super) fn value(&self, text: &str) -> Result<Written> {
+    pub(super) fn value(&self, text: &str) -> Result<RawValue> {
         if self.needs_duration && parse_duration(text).is_none() {
             return Err(self.refused("must be a duration with a unit, such as 30s or 1h30m"));
         }
@@ -193,7 +193,7 @@ pub(super) fn help(flags: &[Flag]) -> String {
 }
 
 /// The flags that were given, with their values.
-type GivenFlags<'a> = Vec<(&'a Flag, Written)>;
+type GivenFlags<'a> = Vec<(&'a Flag, RawValue)>;
 
 /// Separates the flags from the other arguments. Nothing after `--` is a flag.
 ///

@@ -3,8 +3,8 @@
 use serde::Deserialize;
 
 use crate::config::de::Node;
+use crate::config::raw_value::{RawMap, RawValue, typical_item};
 use crate::config::value::{Map, Value};
-use crate::config::written::{Written, WrittenMap, typical_item};
 
 /// The values whose type differs from that of their default, each as `path: expected …, found …`.
 #[derive(Debug, Default, PartialEq)]
@@ -18,7 +18,7 @@ const MAX_NAMED: usize = 10;
 
 impl Mismatches {
     /// With `strict`, all are refused. Otherwise only a map in place of a string or a number is.
-    pub(super) fn of(document: &WrittenMap, defaults: &Map, strict: bool) -> Self {
+    pub(super) fn of(document: &RawMap, defaults: &Map, strict: bool) -> Self {
         let mut found = Self::default();
         found.add_entries("", document, defaults, strict);
         found
@@ -29,7 +29,7 @@ impl Mismatches {
         (!self.refused.is_empty()).then(|| self.refused.join("; "))
     }
 
-    fn add_entries(&mut self, above: &str, map: &WrittenMap, defaults: &Map, strict: bool) {
+    fn add_entries(&mut self, above: &str, map: &RawMap, defaults: &Map, strict: bool) {
         for (key, default) in defaults {
             if let Some(value) = map.key_for(key, defaults).and_then(|key| map.entries.get(&key)) {
                 self.add(&format!("{above}{key}"), value, default, strict);
@@ -37,22 +37,22 @@ impl Mismatches {
         }
     }
 
-    fn add(&mut self, path: &str, value: &Written, default: &Value, strict: bool) {
-        let is_float = matches!(value, Written::Scalar { value: Value::Float(_), .. });
+    fn add(&mut self, path: &str, value: &RawValue, default: &Value, strict: bool) {
+        let is_float = matches!(value, RawValue::Scalar { value: Value::Float(_), .. });
         let expected = match (value, default) {
             (_, Value::Null) => return,
-            (Written::Map(map), Value::Map(defaults)) if !map.is_cleared => {
+            (RawValue::Map(map), Value::Map(defaults)) if !map.is_cleared => {
                 return self.add_entries(&format!("{path}."), map, defaults, strict);
             }
             // `tls: null` switches an optional part off.
             (_, Value::Map(_)) if !strict && value.kind() == "null" => return,
-            (Written::List(items), Value::List(defaults)) => {
+            (RawValue::List(items), Value::List(defaults)) => {
                 let default = typical_item(defaults).unwrap_or_default();
                 let items = items.iter().enumerate();
                 return items.for_each(|(at, item)| self.add(&format!("{path}[{at}]"), item, &default, strict));
             }
             (_, Value::Int(_) | Value::Uint(_)) if strict && is_float => "an integer",
-            _ => Written::from(default).kind(),
+            _ => RawValue::from(default).kind(),
         };
         let found = value.kind();
         if found != expected {
@@ -67,7 +67,7 @@ impl Mismatches {
 
 /// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
 /// Keys get the spelling of the defaults.
-pub(super) fn convert(map: &mut WrittenMap, defaults: &Map) {
+pub(super) fn convert(map: &mut RawMap, defaults: &Map) {
     for (key, default) in defaults {
         if let Some(mut value) = map.key_for(key, defaults).and_then(|key| map.entries.remove(&key)) {
             convert_value(&mut value, default);
@@ -76,14 +76,14 @@ pub(super) fn convert(map: &mut WrittenMap, defaults: &Map) {
     }
 }
 
-fn convert_value(value: &mut Written, default: &Value) {
+fn convert_value(value: &mut RawValue, default: &Value) {
     match (&mut *value, default) {
-        (Written::Map(map), Value::Map(defaults)) => convert(map, defaults),
-        (Written::List(items), Value::List(defaults)) => {
+        (RawValue::Map(map), Value::Map(defaults)) => convert(map, defaults),
+        (RawValue::List(items), Value::List(defaults)) => {
             let default = typical_item(defaults).unwrap_or_default();
             items.iter_mut().for_each(|item| convert_value(item, &default));
         }
-        (Written::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = Written::List(Vec::new()),
+        (RawValue::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = RawValue::List(Vec::new()),
         _ => {
             let node = Node::from(&*value);
             let converted = match default {
@@ -109,12 +109,12 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
 }
 
 /// The paths of the values for which `fields` has no field. Null values are skipped.
-pub(super) fn without_field(values: &WrittenMap, fields: &Map) -> Vec<String> {
+pub(super) fn without_field(values: &RawMap, fields: &Map) -> Vec<String> {
     let mut paths = Vec::new();
     for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
         match (value, fields.get(key)) {
             (_, None) => paths.push(key.clone()),
-            (Written::Map(below), Some(Value::Map(fields))) => {
+            (RawValue::Map(below), Some(Value::Map(fields))) => {
                 paths.extend(without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
             }
             _ => {}

@@ -11,10 +11,10 @@ use crate::config::document::Document;
 pub(super) type LastAccepted = Arc<[Option<Document>]>;
 
 impl<V: Clone> SharedState<V> {
-    /// None if no source has a last accepted document. Also None if a configuration is in force already, unless a watch
+    /// None if no source has a last accepted document. Also None if a configuration is active already, unless a watch
     /// is about to start: a program that keeps its configuration needs the watch to get the corrected one.
     pub(super) async fn last_accepted(&self, starts_watch: bool) -> Option<LastAccepted> {
-        if self.in_force().base.is_some() && !starts_watch {
+        if self.active().base.is_some() && !starts_watch {
             return None;
         }
         let settings = self.settings();

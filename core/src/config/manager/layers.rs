@@ -8,8 +8,8 @@ use super::merge::{merge, merge_into, with_known_names};
 use super::problems::{Problem, Problems};
 use super::source_state::SourceState;
 use crate::config::document::Document;
+use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, SourceWatch};
-use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::BootTime;
 
@@ -33,11 +33,11 @@ pub(super) struct Layers {
     /// None unless the program has asked for flags.
     flags: Option<Environment>,
     problems: Problems,
-    /// While a source has a document that is not in force: since when, and how old the configuration was then.
+    /// While a source has a document that is not active: since when, and how old the configuration was then.
     outdated: Option<(BootTime, Duration)>,
-    /// Whether the last accepted configuration from before a restart is in force.
+    /// Whether the last accepted configuration from before a restart is active.
     is_last_accepted: bool,
-    /// What was logged about the configuration in force.
+    /// What was logged about the active configuration.
     warnings: Vec<String>,
 }
 
@@ -116,7 +116,7 @@ impl Layers {
         }
     }
 
-    /// Calls `update` with the state of a source. If that gets another document, the age of the configuration in force
+    /// Calls `update` with the state of a source. If that gets another document, the age of the active configuration
     /// keeps growing: the document may be refused.
     fn update<T>(&mut self, source: usize, update: impl FnOnce(&mut SourceState) -> T) -> T {
         let (age, before) = (self.age(), self.sources[source].document().cloned());
@@ -127,7 +127,7 @@ impl Layers {
         result
     }
 
-    /// Records that the known documents result in the configuration in force.
+    /// Records that the known documents result in the active configuration.
     pub(super) fn mark_applied(&mut self) {
         (self.outdated, self.is_last_accepted) = (None, false);
     }
@@ -144,7 +144,7 @@ impl Layers {
         self.problems.add(Problem::Refusal, error);
     }
 
-    /// Records that the last accepted configuration is in force, because of this refusal.
+    /// Records that the last accepted configuration is active, because of this refusal.
     pub(super) fn fell_back(&mut self, refusal: Error, age: Duration) {
         (self.outdated, self.is_last_accepted) = (Some((BootTime::now(), age)), true);
         self.refused(refusal);
@@ -153,7 +153,7 @@ impl Layers {
     /// Calls `look` with these documents in place of the known ones.
     pub(super) fn with_documents<T>(&mut self, documents: &[Option<Document>], look: impl FnOnce(&mut Self) -> T) -> T {
         let state = |(known, document): (&SourceState, &Option<Document>)| {
-            let known = || known.document().map(|written| Document::from_written((**written).clone()));
+            let known = || known.document().map(|raw| Document::from_raw((**raw).clone()));
             let mut state = SourceState::default();
             state.loaded(0, document.clone().or_else(known));
             state
@@ -175,7 +175,7 @@ impl Layers {
         self.problems.add(Problem::Handler, error);
     }
 
-    /// Records that another configuration is in force, for which the handlers run again.
+    /// Records that another configuration is active, for which the handlers run again.
     pub(super) fn forget_handler_failure(&mut self) {
         self.problems.remove(Problem::Handler);
     }
@@ -191,7 +191,7 @@ impl Layers {
         self.problems.last()
     }
 
-    /// Replaces the warnings about the configuration in force. Returns those that are new.
+    /// Replaces the warnings about the active configuration. Returns those that are new.
     pub(super) fn new_warnings(&mut self, warnings: Vec<String>) -> Vec<String> {
         let before = std::mem::replace(&mut self.warnings, warnings);
         self.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
@@ -219,7 +219,7 @@ impl Layers {
         })
     }
 
-    /// How old the configuration in force may be: for how long a newer one may exist that was not read or was refused.
+    /// How old the active configuration may be: for how long a newer one may exist that was not read or was refused.
     /// None if the base was never read.
     pub(super) fn age(&self) -> Option<Duration> {
         let base = self.sources.first().and_then(SourceState::age)?;
@@ -229,25 +229,25 @@ impl Layers {
         overlays.chain(self.problems.ages()).chain(outdated).max().into_iter().chain([base]).max()
     }
 
-    pub(super) fn base(&self) -> Arc<WrittenMap> {
+    pub(super) fn base(&self) -> Arc<RawMap> {
         self.sources.first().and_then(SourceState::document).cloned().unwrap_or_default()
     }
 
     /// Merges all layers, with `base` as the document of the base.
-    pub(super) fn merged(&self, defaults: &WrittenMap, base: &WrittenMap, overrides: &WrittenMap) -> WrittenMap {
+    pub(super) fn merged(&self, defaults: &RawMap, base: &RawMap, overrides: &RawMap) -> RawMap {
         merge([defaults, base].into_iter().chain(self.above_base(overrides)))
     }
 
     /// The merged layers above the base, in the spelling of `known`.
-    pub(super) fn upper(&self, known: &WrittenMap, overrides: &WrittenMap) -> WrittenMap {
-        let mut upper = WrittenMap::default();
+    pub(super) fn upper(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
+        let mut upper = RawMap::default();
         for layer in self.above_base(overrides) {
             merge_into(&mut upper, with_known_names(layer, known));
         }
         upper
     }
 
-    fn above_base<'a>(&'a self, overrides: &'a WrittenMap) -> impl Iterator<Item = &'a WrittenMap> {
+    fn above_base<'a>(&'a self, overrides: &'a RawMap) -> impl Iterator<Item = &'a RawMap> {
         let overlays = self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref);
         let typed = [&self.environment].into_iter().chain(&self.flags).map(|layer| &layer.values);
         overlays.chain(typed).chain([overrides])

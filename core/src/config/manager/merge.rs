@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::config::letter_case::fold;
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
-use crate::config::written::{Written, WrittenMap};
 
 /// Merges the layers, the lowest first.
 ///
 /// Keys match without regard to case, `_` and `-`. The result has the spelling of the lowest layer.
-pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a WrittenMap>) -> WrittenMap {
-    let mut merged = WrittenMap::default();
+pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap {
+    let mut merged = RawMap::default();
     for layer in layers {
         let fitted = with_known_names(layer, &merged);
         merge_into(&mut merged, fitted);
@@ -19,7 +19,7 @@ pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a WrittenMap>) -> Wri
 }
 
 /// Merges `upper` into `lower`. Both must have the same spelling.
-pub(super) fn merge_into(lower: &mut WrittenMap, upper: WrittenMap) {
+pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     lower.make_room_for(&upper);
     lower.from_dots &= upper.from_dots;
     lower.is_cleared = upper.is_cleared;
@@ -27,9 +27,9 @@ pub(super) fn merge_into(lower: &mut WrittenMap, upper: WrittenMap) {
     lower.variant = lower.variant.take().or(upper.variant);
     for (key, value) in upper.entries {
         match (lower.entries.get_mut(&key), value) {
-            (Some(Written::Map(lower)), Written::Map(upper)) => merge_into(lower, upper),
+            (Some(RawValue::Map(lower)), RawValue::Map(upper)) => merge_into(lower, upper),
             // An empty text is `server:` with everything below it commented out. It must not remove the server's values.
-            (Some(Written::Map(lower)), Written::Scalar { value: Value::Null, text }) => {
+            (Some(RawValue::Map(lower)), RawValue::Scalar { value: Value::Null, text }) => {
                 lower.is_cleared |= text.as_deref() != Some("");
             }
             (_, value) => drop(lower.entries.insert(key, value)),
@@ -42,16 +42,15 @@ pub(super) fn merge_into(lower: &mut WrittenMap, upper: WrittenMap) {
 ///
 /// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package, and get the form that `known`
 /// has.
-pub(super) fn with_known_names(document: &WrittenMap, known: &WrittenMap) -> WrittenMap {
+pub(super) fn with_known_names(document: &RawMap, known: &RawMap) -> RawMap {
     // If the document selects another enum variant, only the tag keeps the known spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);
     let tag = tag.and_then(|key| Some([(key.clone(), known.entries.get(key)?.clone())].into()));
-    let tag = tag.map(|entries| WrittenMap { entries, ..WrittenMap::default() });
+    let tag = tag.map(|entries| RawMap { entries, ..RawMap::default() });
     let known = tag.as_ref().unwrap_or(known);
     let names = known.entries.keys().rev().map(|key| (fold(key), key.as_str())).collect();
     let level = Level { document, known, names };
-    let mut fitted =
-        WrittenMap { from_dots: document.from_dots, variant: document.variant.clone(), ..WrittenMap::default() };
+    let mut fitted = RawMap { from_dots: document.from_dots, variant: document.variant.clone(), ..RawMap::default() };
     for (key, value) in &document.entries {
         level.add(key, value, &mut fitted);
     }
@@ -60,8 +59,8 @@ pub(super) fn with_known_names(document: &WrittenMap, known: &WrittenMap) -> Wri
 
 /// One level of the two documents.
 struct Level<'a> {
-    document: &'a WrittenMap,
-    known: &'a WrittenMap,
+    document: &'a RawMap,
+    known: &'a RawMap,
     /// The keys of `known` by their normalized name, without case, `_` and `-`.
     names: BTreeMap<String, &'a str>,
 }
@@ -74,28 +73,28 @@ impl<'a> Level<'a> {
         self.names.get(&fold(key)).copied().filter(|name| !self.document.entries.contains_key(*name))
     }
 
-    fn add(&self, key: &str, value: &Written, out: &mut WrittenMap) {
+    fn add(&self, key: &str, value: &RawValue, out: &mut RawMap) {
         let mut put = |key: &str, value| {
             let entries = [(key.to_owned(), value)].into();
-            merge_into(out, WrittenMap { entries, from_dots: true, ..WrittenMap::default() });
+            merge_into(out, RawMap { entries, from_dots: true, ..RawMap::default() });
         };
-        let below = |name: &str, document: &WrittenMap| match self.known.entries.get(name) {
-            Some(Written::Map(known)) => Some(Written::Map(with_known_names(document, known))),
+        let below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
+            Some(RawValue::Map(known)) => Some(RawValue::Map(with_known_names(document, known))),
             _ => None,
         };
         if let Some(name) = self.name(key) {
-            let fitted = if let Written::Map(map) = value { below(name, map) } else { None };
+            let fitted = if let RawValue::Map(map) = value { below(name, map) } else { None };
             return put(name, fitted.unwrap_or_else(|| value.clone()));
         }
         if let Some((first, rest)) = key.split_once('.')
             && let Some(name) = self.name(first)
             && let Some(fitted) =
-                below(name, &WrittenMap { entries: [(rest.to_owned(), value.clone())].into(), ..WrittenMap::default() })
+                below(name, &RawMap { entries: [(rest.to_owned(), value.clone())].into(), ..RawMap::default() })
         {
             return put(name, fitted);
         }
         match value {
-            Written::Map(map) if !map.entries.is_empty() && self.has_names_below(key) => {
+            RawValue::Map(map) if !map.entries.is_empty() && self.has_names_below(key) => {
                 for (rest, value) in &map.entries {
                     self.add(&format!("{key}.{rest}"), value, out);
                 }

@@ -1,4 +1,4 @@
-//! Why the configuration in force may not be the newest.
+//! Why the active configuration may not be the newest.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ pub(super) enum Problem {
     Source(usize),
     /// The last candidate was refused.
     Refusal,
-    /// A change handler has failed for the configuration in force.
+    /// A change handler has failed for the active configuration.
     Handler,
 }
 

@@ -10,9 +10,9 @@ use crate::config::edit::without;
 use crate::config::file::FileSource;
 use crate::config::flatten::check;
 use crate::config::letter_case::fold;
+use crate::config::raw_value::{RawMap, RawValue, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
-use crate::config::written::{Variant, Written, WrittenMap};
 use crate::error::Result;
 
 /// The settings of a manager.
@@ -105,21 +105,21 @@ impl Settings {
             Some(source) => source,
             None => Arc::new(FileSource::new(&setup.path, name)?),
         };
-        let mut defaults = (*setup.defaults.written()).clone();
+        let mut defaults = (*setup.defaults.raw()).clone();
         for (path, variant) in setup.variants {
             defaults.mark(&path, variant);
         }
         let mut fields = defaults.clone();
         for path in &setup.required {
-            let nest = |value, key: &String| Written::map([(key.clone(), value)].into());
-            if let Written::Map(required) = path.iter().rev().fold((&Value::Null).into(), nest) {
+            let nest = |value, key: &String| RawValue::map([(key.clone(), value)].into());
+            if let RawValue::Map(required) = path.iter().rev().fold((&Value::Null).into(), nest) {
                 merge_into(&mut fields, required);
             }
         }
         let sources = [base].into_iter().chain(setup.overlays);
         Ok(Self {
             name: name.to_owned(),
-            defaults: Document::from_written(defaults),
+            defaults: Document::from_raw(defaults),
             required: setup.required,
             fields: fields.values(),
             saved_defaults: setup.saved_defaults,
@@ -146,10 +146,10 @@ impl Settings {
     }
 
     /// The values of `merged` that come neither from `base` nor from a default that may be saved.
-    pub(super) fn foreign(&self, merged: &WrittenMap, base: Option<&WrittenMap>) -> Map {
+    pub(super) fn foreign(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
         let public = match &self.saved_defaults {
-            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => public.written(),
-            SavedDefaults::All | SavedDefaults::None => self.defaults.written(),
+            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => public.raw(),
+            SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),
         };
         let mut own = with_known_names(&merge([&*public].into_iter().chain(base)), merged);
         self.conform(&mut own);
@@ -157,7 +157,7 @@ impl Settings {
     }
 
     /// Converts values to the type of their default where possible, unless the caller has types of its own.
-    pub(super) fn conform(&self, document: &mut WrittenMap) {
+    pub(super) fn conform(&self, document: &mut RawMap) {
         if !self.is_typed {
             document.expect_strings_of(self.defaults.nested());
         }
@@ -167,7 +167,7 @@ impl Settings {
     }
 
     /// The values whose type still differs from their default's after [`Settings::conform`].
-    pub(super) fn mismatches(&self, document: &WrittenMap) -> Mismatches {
+    pub(super) fn mismatches(&self, document: &RawMap) -> Mismatches {
         if self.is_typed {
             Mismatches::default()
         } else {

@@ -1,4 +1,4 @@
-//! What the parts of a manager share: its settings, the known layers, and the configuration in force.
+//! What the parts of a manager share: its settings, the known layers, and the active configuration.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -9,8 +9,8 @@ use super::layers::{Generation, Layers};
 use super::setup::Settings;
 use super::upper_values::FormerValues;
 use crate::config::document::Document;
+use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
-use crate::config::written::WrittenMap;
 use crate::sync::locked;
 
 /// The names of the operations in errors.
@@ -21,42 +21,42 @@ pub(super) struct SharedState<V> {
     settings: Settings,
     default_value: V,
     layers: Mutex<Layers>,
-    in_force: ArcSwap<InForce<V>>,
+    active: ArcSwap<Active<V>>,
     former_values: Mutex<FormerValues>,
-    /// Signals that the configuration in force has changed.
+    /// Signals that the active configuration has changed.
     updates: watch::Sender<()>,
-    /// Locked while a document is saved, so that the last saved document is also the one in force.
+    /// Locked while a document is saved, so that the last saved document is also the active one.
     saving: tokio::sync::Mutex<()>,
 }
 
 /// A configuration that was accepted.
-pub(super) struct InForce<V> {
+pub(super) struct Active<V> {
     pub(super) generation: Generation,
     /// The configuration as the caller has converted it.
     pub(super) document: Map,
     /// The merged document that the candidate contained.
-    pub(super) merged: Arc<WrittenMap>,
+    pub(super) merged: Arc<RawMap>,
     /// The base document that went into `merged`. None if nothing was read.
-    pub(super) base: Option<Arc<WrittenMap>>,
+    pub(super) base: Option<Arc<RawMap>>,
     pub(super) value: V,
 }
 
-impl<V> InForce<V> {
+impl<V> Active<V> {
     fn of_defaults(generation: Generation, defaults: &Document, value: V) -> Self {
-        Self { generation, document: defaults.nested().clone(), merged: defaults.written(), base: None, value }
+        Self { generation, document: defaults.nested().clone(), merged: defaults.raw(), base: None, value }
     }
 }
 
 impl<V: Clone> SharedState<V> {
-    /// Nothing is read yet, and the defaults are in force.
+    /// Nothing is read yet, and the defaults are active.
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
         let layers = Layers::new(settings.sources.len());
-        let in_force = InForce::of_defaults(Generation::default(), &settings.defaults, defaults.clone());
+        let active = Active::of_defaults(Generation::default(), &settings.defaults, defaults.clone());
         Arc::new(Self {
             settings,
             default_value: defaults,
             layers: Mutex::new(layers),
-            in_force: ArcSwap::from_pointee(in_force),
+            active: ArcSwap::from_pointee(active),
             former_values: Mutex::default(),
             updates: watch::Sender::new(()),
             saving: tokio::sync::Mutex::default(),
@@ -75,16 +75,16 @@ impl<V: Clone> SharedState<V> {
         locked(&self.former_values)
     }
 
-    pub(super) fn in_force(&self) -> Arc<InForce<V>> {
-        self.in_force.load_full()
+    pub(super) fn active(&self) -> Arc<Active<V>> {
+        self.active.load_full()
     }
 
-    /// The value in force.
+    /// The active value.
     pub(super) fn value(&self) -> V {
-        self.in_force.load().value.clone()
+        self.active.load().value.clone()
     }
 
-    /// Signals changes of the configuration in force, from now on.
+    /// Signals changes of the active configuration, from now on.
     pub(super) fn updates(&self) -> watch::Receiver<()> {
         self.updates.subscribe()
     }
@@ -95,30 +95,30 @@ impl<V: Clone> SharedState<V> {
     }
 
     /// All layers merged to one document, as far as the sources are known, with `base` as the document of the base.
-    pub(super) fn merged(&self, layers: &Layers, base: &WrittenMap) -> WrittenMap {
-        self.merged_on(&self.settings.defaults.written(), layers, base)
+    pub(super) fn merged(&self, layers: &Layers, base: &RawMap) -> RawMap {
+        self.merged_on(&self.settings.defaults.raw(), layers, base)
     }
 
     /// The merged document without the defaults of untagged enums. None if there are none.
-    pub(super) fn merged_without_untagged(&self, layers: &Layers, base: &WrittenMap) -> Option<WrittenMap> {
+    pub(super) fn merged_without_untagged(&self, layers: &Layers, base: &RawMap) -> Option<RawMap> {
         let Settings { defaults, untagged, .. } = &self.settings;
         (!untagged.is_empty()).then(|| {
-            let mut defaults = (*defaults.written()).clone();
+            let mut defaults = (*defaults.raw()).clone();
             untagged.iter().for_each(|path| defaults.clear(path));
             self.merged_on(&defaults, layers, base)
         })
     }
 
-    fn merged_on(&self, defaults: &WrittenMap, layers: &Layers, base: &WrittenMap) -> WrittenMap {
-        let mut merged = layers.merged(defaults, base, &self.settings.overrides.written());
+    fn merged_on(&self, defaults: &RawMap, layers: &Layers, base: &RawMap) -> RawMap {
+        let mut merged = layers.merged(defaults, base, &self.settings.overrides.raw());
         self.settings.conform(&mut merged);
         merged
     }
 
-    /// Puts an accepted configuration in force, unless a newer one is.
-    pub(super) fn put_in_force(&self, accepted: InForce<V>) {
+    /// Activates an accepted configuration, unless a newer one is.
+    pub(super) fn activate(&self, accepted: Active<V>) {
         let mut layers = self.layers();
-        let before = self.in_force();
+        let before = self.active();
         let (new, old) = (accepted.generation, before.generation);
         if new.epoch == old.epoch && new.number > old.number {
             layers.forget_refusal();
@@ -130,7 +130,7 @@ impl<V: Clone> SharedState<V> {
                     self.former_values().record(&foreign, &before.document, &accepted.document);
                 }
             }
-            self.in_force.store(Arc::new(accepted));
+            self.active.store(Arc::new(accepted));
             self.updates.send_replace(());
         }
     }
@@ -138,9 +138,9 @@ impl<V: Clone> SharedState<V> {
     /// Returns to the initial state.
     pub(super) fn reset(&self) {
         let mut layers = self.layers();
-        let defaults = InForce::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
+        let defaults = Active::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
         *self.former_values() = FormerValues::default();
-        self.in_force.store(Arc::new(defaults));
+        self.active.store(Arc::new(defaults));
         self.updates.send_replace(());
     }
 }

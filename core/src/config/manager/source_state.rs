@@ -4,8 +4,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use crate::config::document::Document;
+use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
-use crate::config::written::WrittenMap;
 use crate::time::BootTime;
 use crate::watch::Staleness;
 
@@ -15,7 +15,7 @@ const MAX_NORMAL_LOAD_TIME: Duration = Duration::from_secs(1);
 /// The last known document of a source.
 #[derive(Default)]
 pub(super) struct SourceState {
-    document: Option<Arc<WrittenMap>>,
+    document: Option<Arc<RawMap>>,
     revision: i64,
     /// The revision that the watch has reported last.
     watched: i64,
@@ -33,7 +33,7 @@ pub(super) struct SourceState {
 }
 
 impl SourceState {
-    pub(super) fn document(&self) -> Option<&Arc<WrittenMap>> {
+    pub(super) fn document(&self) -> Option<&Arc<RawMap>> {
         self.document.as_ref()
     }
 
@@ -115,7 +115,7 @@ impl SourceState {
     fn set(&mut self, document: Option<&Document>, revision: i64) {
         self.current_at = Some(BootTime::now());
         self.age_then = document.and_then(Document::age);
-        self.document = document.map(Document::written);
+        self.document = document.map(Document::raw);
         self.revision = revision;
         self.version += 1;
     }

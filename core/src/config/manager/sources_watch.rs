@@ -10,8 +10,8 @@ use super::layers::Generation;
 use super::shared_state::SharedState;
 use super::source_state::SourceState;
 use super::storage::MissingBase;
+use crate::config::raw_value::RawMap;
 use crate::config::source::SourceWatch;
-use crate::config::written::WrittenMap;
 use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.watch";
@@ -27,9 +27,9 @@ pub struct Watch<V> {
     versions: Vec<u64>,
     /// A liveness marker: each `SourceState` has a weak reference to it, to know whether it is still watched.
     alive: Arc<()>,
-    /// The document that was offered last, and the generation that was in force then. The same document is not offered
+    /// The document that was offered last, and the generation that was active then. The same document is not offered
     /// twice.
-    offered: Option<(Generation, WrittenMap)>,
+    offered: Option<(Generation, RawMap)>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Watch<V> {
@@ -59,7 +59,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         Ok(Self { shared: Arc::clone(shared), epoch, updates, sources, versions, alive, offered: None })
     }
 
-    /// Waits for the next configuration that differs from the one in force, without a timeout.
+    /// Waits for the next configuration that differs from the active one, without a timeout.
     ///
     /// # Errors
     /// Closed after a reset, or when all sources were closed; the watch has ended. Any other error of a source, and
@@ -85,7 +85,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             let next = select_all(self.sources.iter_mut().map(|(_, watch)| watch.next()));
             let (change, which) = tokio::select! {
                 (change, which, _) = next => (change, which),
-                // The configuration in force has changed. It may have been merged before the latest changes of the
+                // The active configuration has changed. It may have been merged before the latest changes of the
                 // sources.
                 _ = self.updates.changed() => continue,
             };
@@ -130,8 +130,8 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             let layers = self.shared.layers();
             self.shared.merged(&layers, &layers.base())
         };
-        let in_force = self.shared.in_force();
-        if merged == *in_force.merged {
+        let active = self.shared.active();
+        if merged == *active.merged {
             self.shared.layers().mark_applied();
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
@@ -139,7 +139,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             }
             return None;
         }
-        let offer = Some((in_force.generation, merged));
+        let offer = Some((active.generation, merged));
         if self.offered == offer {
             return None;
         }

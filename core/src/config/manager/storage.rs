@@ -170,7 +170,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         let mut stored = {
             let layers = self.layers();
             let base = &layers.sources()[0];
-            base.document().map(|written| Document::from_written((**written).clone()).with_revision(base.revision()))
+            base.document().map(|raw| Document::from_raw((**raw).clone()).with_revision(base.revision()))
         };
         let mut left = MAX_SAVES;
         loop {
@@ -179,9 +179,9 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             if let Some(stored) = stored.take_if(|_| changes.is_empty()) {
                 return Ok(stored);
             }
-            let mut document = stored.as_ref().map(|stored| (*stored.written()).clone()).unwrap_or_default();
+            let mut document = stored.as_ref().map(|stored| (*stored.raw()).clone()).unwrap_or_default();
             document.apply(&changes);
-            let document = Document::from_written(document);
+            let document = Document::from_raw(document);
             let saved = match stored.map(|stored| stored.revision()) {
                 None => self.save_new(&document).await,
                 Some(0) => self.settings().sources[0].save(&document).await,

@@ -11,9 +11,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::candidate::Candidate;
 use super::changes::Changes;
-use super::engine::{Engine, Given};
+use super::engine::{Engine, Snapshot};
 use super::sources_watch::Watch;
-use super::typed_value::{self, Typing};
+use super::typed_value::{self, TypeHints};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
@@ -64,24 +64,24 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 
     pub(super) async fn write(&self, value: T) -> Result<()> {
-        self.write_to(&self.engine.given(), value, false).await
+        self.write_to(&self.engine.snapshot(), value, false).await
     }
 
     pub(super) async fn update(&self, mut change: impl FnMut(&T) -> T) -> Result<Arc<T>> {
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             self.read().await?;
-            let given = self.engine.given();
-            match self.write_to(&given, change(given.value()), true).await {
+            let snapshot = self.engine.snapshot();
+            match self.write_to(&snapshot, change(snapshot.value()), true).await {
                 Err(error) if error.kind() == ErrorKind::Conflict => pause.pause().await,
                 written => return written.map(|()| self.engine.get()),
             }
         }
     }
 
-    async fn write_to(&self, given: &Given<Arc<T>>, value: T, is_strict: bool) -> Result<()> {
+    async fn write_to(&self, snapshot: &Snapshot<Arc<T>>, value: T, is_strict: bool) -> Result<()> {
         let document = Document::from_serialize(&value)?;
-        let candidate = self.engine.write_to(given, document, is_strict).await?;
+        let candidate = self.engine.write_to(snapshot, document, is_strict).await?;
         // Validate both the value to be stored and, in `decide`, the merged one. They differ if another layer takes
         // precedence.
         if let Err(why) = self.validate(&value) {
@@ -90,16 +90,16 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         self.decide(candidate).await
     }
 
-    /// Puts a valid candidate in force and calls the handlers, or refuses it.
+    /// Activates a valid candidate and calls the handlers, or refuses it.
     async fn decide(&self, mut candidate: Candidate<Arc<T>>) -> Result<()> {
         let value = loop {
-            let (written, settings) = (candidate.document().written(), self.engine.settings());
-            let typing = Typing {
+            let (raw, settings) = (candidate.document().raw(), self.engine.settings());
+            let hints = TypeHints {
                 defaults: settings.defaults.nested(),
                 untagged: &settings.untagged,
                 without_defaults: candidate.without_defaults(),
             };
-            let read = typed_value::read::<T>(&written, &typing).map_err(Refusal::from);
+            let read = typed_value::read::<T>(&raw, &hints).map_err(Refusal::from);
             match read.and_then(|value| self.validate(&value).map(|()| value)) {
                 Ok(value) => break value,
                 Err(why) => candidate = candidate.fall_back(why)?,

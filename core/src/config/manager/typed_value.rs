@@ -7,40 +7,41 @@ use super::enums::{Path, value_at};
 use crate::config::de::{Mismatch, Node};
 use crate::config::document::Document;
 use crate::config::letter_case::fold;
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
-use crate::config::written::{Written, WrittenMap};
 
 /// What is known about a configuration besides its type.
-pub(super) struct Typing<'a> {
+pub(super) struct TypeHints<'a> {
     /// The defaults, which show where serde expects a string.
     pub(super) defaults: &'a Map,
     /// The untagged enums in the defaults.
     pub(super) untagged: &'a [Path],
     /// The merged document without the defaults of these enums.
-    pub(super) without_defaults: Option<&'a WrittenMap>,
+    pub(super) without_defaults: Option<&'a RawMap>,
 }
 
 /// Converts a merged document.
 ///
 /// For an untagged enum, prefers a variant that has all the given values. If the default variant's values were merged
 /// in, serde would choose that variant and ignore the given values.
-pub(super) fn read<T>(merged: &WrittenMap, typing: &Typing<'_>) -> Result<T, Mismatch>
+pub(super) fn read<T>(merged: &RawMap, hints: &TypeHints<'_>) -> Result<T, Mismatch>
 where
     T: Serialize + DeserializeOwned,
 {
-    let mut best = read_with_strings(merged, typing.defaults);
-    let Some(given) = typing.without_defaults else { return best };
-    let (mut merged, mut given) = (Written::Map(merged.clone()), Written::Map(given.clone()));
-    for path in typing.untagged {
-        let (Some(Written::Map(given)), Some(place)) = (value_at(&mut given, path), value_at(&mut merged, path)) else {
+    let mut best = read_with_strings(merged, hints.defaults);
+    let Some(given) = hints.without_defaults else { return best };
+    let (mut merged, mut given) = (RawValue::Map(merged.clone()), RawValue::Map(given.clone()));
+    for path in hints.untagged {
+        let (Some(RawValue::Map(given)), Some(place)) = (value_at(&mut given, path), value_at(&mut merged, path))
+        else {
             continue;
         };
         if used(&best, path, given) == Some(given.entries.len()) {
             continue;
         }
-        let before = std::mem::replace(place, Written::Map(given.clone()));
-        let Written::Map(root) = &merged else { return best };
-        let other = read_with_strings(root, typing.defaults);
+        let before = std::mem::replace(place, RawValue::Map(given.clone()));
+        let RawValue::Map(root) = &merged else { return best };
+        let other = read_with_strings(root, hints.defaults);
         if used(&other, path, given) > used(&best, path, given) {
             best = other;
         } else if let Some(place) = value_at(&mut merged, path) {
@@ -51,14 +52,14 @@ where
 }
 
 /// How many of the given values the enum at a path contains; None if the document could not be converted.
-fn used<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &WrittenMap) -> Option<usize> {
+fn used<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMap) -> Option<usize> {
     let document = Document::from_serialize(read.as_ref().ok()?).ok()?;
     let found = path.iter().try_fold(document.nested(), |map, key| map.get(key).and_then(Value::as_map));
     let names: Vec<String> = found.into_iter().flat_map(Map::keys).map(|key| fold(key)).collect();
     Some(given.entries.keys().filter(|key| names.contains(&fold(key))).count())
 }
 
-fn read_with_strings<T: DeserializeOwned>(merged: &WrittenMap, defaults: &Map) -> Result<T, Mismatch> {
+fn read_with_strings<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {
     T::deserialize(Node::from(merged)).or_else(|error| {
         // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults do.
         let mut texts = merged.clone();

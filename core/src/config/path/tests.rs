@@ -1,11 +1,11 @@
 use super::*;
 use crate::config::Document;
 
-fn document(yaml: &str) -> WrittenMap {
-    (*Document::from_yaml(yaml).unwrap().written()).clone()
+fn document(yaml: &str) -> RawMap {
+    (*Document::from_yaml(yaml).unwrap().raw()).clone()
 }
 
-fn seven() -> Written {
+fn seven() -> RawValue {
     document("v: 07").entries["v"].clone()
 }
 

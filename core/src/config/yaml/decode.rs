@@ -7,8 +7,8 @@ use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::resolve;
 use super::write::write_leaf;
 use crate::config::flatten::MAX_DEPTH;
+use crate::config::raw_value::{Entries, RawValue};
 use crate::config::value::Value;
-use crate::config::written::{Entries, Written};
 
 /// How many values aliases may add. yaml.v2 has a similar limit. Long strings count as several values.
 const MAX_ALIASED: usize = 400_000;
@@ -17,7 +17,7 @@ const MAX_REPEATED_KEYS: usize = 10;
 
 /// The result of parsing a YAML text.
 pub(crate) struct Parsed {
-    pub(crate) value: Written,
+    pub(crate) value: RawValue,
     /// Warnings about probable mistakes in a text that is still valid.
     pub(crate) warnings: Vec<YamlError>,
 }
@@ -48,7 +48,7 @@ fn repeated_key(tree: &Tree<'_>, map: &Node) -> Option<YamlError> {
 }
 
 /// The value of a document.
-pub(super) fn root(tree: &Tree<'_>) -> Result<Written, YamlError> {
+pub(super) fn root(tree: &Tree<'_>) -> Result<RawValue, YamlError> {
     let is_empty = tree.nodes().is_empty();
     if is_empty && tree.text.lines().any(|line| line.trim_start_matches(' ').starts_with('\t')) {
         // yaml.v2 reads a tab here as the start of a value.
@@ -58,10 +58,10 @@ pub(super) fn root(tree: &Tree<'_>) -> Result<Written, YamlError> {
 }
 
 /// The value of one node.
-pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<Written, YamlError> {
+pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<RawValue, YamlError> {
     match tree.node(index) {
         Some(node) => Decoder { tree, aliases: 0, aliased: 0 }.value(node, 0),
-        None => Ok(Written::Scalar { value: Value::Null, text: Some(String::new()) }),
+        None => Ok(RawValue::Scalar { value: Value::Null, text: Some(String::new()) }),
     }
 }
 
@@ -91,27 +91,27 @@ impl<'a> Decoder<'a> {
         if depth > MAX_DEPTH { Err(node.error("nested too deeply")) } else { Ok(()) }
     }
 
-    fn value(&mut self, node: &'a Node, depth: usize) -> Result<Written, YamlError> {
+    fn value(&mut self, node: &'a Node, depth: usize) -> Result<RawValue, YamlError> {
         self.check_limits(node, depth)?;
         match &node.kind {
-            Kind::Scalar(value) => Ok(Written::Scalar { value: value.clone(), text: self.written(node, value) }),
-            Kind::Merge => Ok(Written::from(&Value::from("<<"))),
+            Kind::Scalar(value) => Ok(RawValue::Scalar { value: value.clone(), text: self.source_text(node, value) }),
+            Kind::Merge => Ok(RawValue::from(&Value::from("<<"))),
             Kind::List(items) => self
                 .children(items)
                 .map(|item| self.value(item, depth + 1))
                 .collect::<Result<_, _>>()
-                .map(Written::List),
+                .map(RawValue::List),
             Kind::Map(entries) => {
                 let mut map = Entries::new();
                 self.fill(&mut map, entries, depth)?;
-                Ok(Written::map(map))
+                Ok(RawValue::map(map))
             }
             Kind::Alias(_) => self.below_alias(node, |this, target| this.value(target, depth)),
         }
     }
 
     /// The text of a null, boolean or number without quotes and tag. `!!float 1` gets `1.0`, which a copy of it has.
-    fn written(&self, node: &Node, value: &Value) -> Option<String> {
+    fn source_text(&self, node: &Node, value: &Value) -> Option<String> {
         let text = self.tree.text.get(node.start..node.end)?.trim();
         match value {
             Value::Text(_) => None,

@@ -8,40 +8,40 @@ use super::decode;
 use super::layout::write_document;
 use super::read::{Kind, MAX_NODES, Tree};
 use super::write::write_leaf;
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
-use crate::config::written::{Written, WrittenMap};
 
 /// Writes one value on one line, with the text of its scalars.
-pub(crate) fn write_leaf_as_written(value: &Written) -> String {
+pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
     match value {
-        Written::Scalar { text: Some(text), .. } => text.clone(),
-        Written::Scalar { value, text: None } => write_leaf(value),
+        RawValue::Scalar { text: Some(text), .. } => text.clone(),
+        RawValue::Scalar { value, text: None } => write_leaf(value),
         _ => spelled(write_leaf(&value.value()), value),
     }
 }
 
 /// Writes a document for people, with the text of its scalars.
-pub(crate) fn write_document_as_written(root: &WrittenMap) -> String {
-    spelled(write_document(&root.values()), &Written::Map(root.clone()))
+pub(crate) fn write_document_as_written(root: &RawMap) -> String {
+    spelled(write_document(&root.values()), &RawValue::Map(root.clone()))
 }
 
-fn spelled(text: String, wanted: &Written) -> String {
+fn spelled(text: String, wanted: &RawValue) -> String {
     if has_own_spelling(wanted) { restore_written_form(&text, wanted).unwrap_or(text) } else { text }
 }
 
 /// Whether a scalar was written differently than the writers would do it.
-fn has_own_spelling(value: &Written) -> bool {
+fn has_own_spelling(value: &RawValue) -> bool {
     match value {
-        Written::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
-        Written::List(items) => items.iter().any(has_own_spelling),
-        Written::Map(map) => map.entries.values().any(has_own_spelling),
-        Written::Variable { .. } => false,
+        RawValue::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
+        RawValue::List(items) => items.iter().any(has_own_spelling),
+        RawValue::Map(map) => map.entries.values().any(has_own_spelling),
+        RawValue::Variable { .. } => false,
     }
 }
 
 /// Changes the scalars in a text that has the values of `wanted` to the text that they have there. None if that is
 /// impossible, for example because two of them share an anchor.
-pub(crate) fn restore_written_form(text: &str, wanted: &Written) -> Option<String> {
+pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<String> {
     let tree = Tree::read(text, MAX_NODES).ok()?;
     let mut changes = Vec::new();
     add_changes(&tree, 0, wanted, false, &mut changes)?;
@@ -61,12 +61,12 @@ pub(crate) fn restore_written_form(text: &str, wanted: &Written) -> Option<Strin
 }
 
 /// A null without any text cannot be written everywhere, so `null` is accepted in its place.
-fn forget_empty_texts(value: &mut Written) {
+fn forget_empty_texts(value: &mut RawValue) {
     match value {
-        Written::Scalar { text, .. } => drop(text.take_if(|text| text.is_empty())),
-        Written::List(items) => items.iter_mut().for_each(forget_empty_texts),
-        Written::Map(map) => map.entries.values_mut().for_each(forget_empty_texts),
-        Written::Variable { .. } => {}
+        RawValue::Scalar { text, .. } => drop(text.take_if(|text| text.is_empty())),
+        RawValue::List(items) => items.iter_mut().for_each(forget_empty_texts),
+        RawValue::Map(map) => map.entries.values_mut().for_each(forget_empty_texts),
+        RawValue::Variable { .. } => {}
     }
 }
 
@@ -74,13 +74,13 @@ fn forget_empty_texts(value: &mut Written) {
 fn add_changes(
     tree: &Tree<'_>,
     index: usize,
-    wanted: &Written,
+    wanted: &RawValue,
     may_be_empty: bool,
     changes: &mut Vec<(Range<usize>, String)>,
 ) -> Option<()> {
     let Some(node) = tree.node(index) else { return Some(()) };
     match (&node.kind, wanted) {
-        (Kind::Scalar(found), Written::Scalar { value, text: Some(text) }) if found == value => {
+        (Kind::Scalar(found), RawValue::Scalar { value, text: Some(text) }) if found == value => {
             let present = tree.text.get(node.start..node.end)?;
             if text.is_empty() && may_be_empty && !present.is_empty() {
                 changes.push((tree.text[..node.start].trim_end_matches(' ').len()..node.end, String::new()));
@@ -88,12 +88,12 @@ fn add_changes(
                 changes.push((node.start..node.end, format!("{}{text}", if present.is_empty() { " " } else { "" })));
             }
         }
-        (Kind::List(children), Written::List(items)) => {
+        (Kind::List(children), RawValue::List(items)) => {
             for (child, item) in children.iter().zip(items) {
                 add_changes(tree, *child, item, false, changes)?;
             }
         }
-        (Kind::Map(children), Written::Map(map)) => {
+        (Kind::Map(children), RawValue::Map(map)) => {
             for pair in children.chunks_exact(2) {
                 let key: Value = decode::value_at(tree, pair[0]).ok()?.value();
                 if let Some(value) = decode::key_text(key).and_then(|key| map.entries.get(&key)) {

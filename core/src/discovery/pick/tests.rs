@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
 use super::*;
+use crate::discovery::round_robin::MAX_POSITIONS;
 use crate::discovery::service_call::ServiceCall;
-use crate::discovery::turns::MAX_TURNS;
 
 type List = Arc<[Arc<ListedInstance>]>;
 
@@ -96,7 +96,7 @@ fn each_filter_has_its_own_round_robin_position() {
 
 #[test]
 fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
-    for count in [100, MAX_TURNS + 10] {
+    for count in [100, MAX_POSITIONS + 10] {
         let (all, views) = (instances(["1"; 2]), Vec::from_iter((0..count).map(|_| Picker::new())));
         let mut shares = vec![[0; 2]; count];
         for _ in 0..10 {

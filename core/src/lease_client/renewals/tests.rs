@@ -50,9 +50,9 @@ fn a_lease_the_server_does_not_know_is_lost_at_once() {
     let lost = lease(1, 30, now);
     renewals.add(lost.clone());
     renewals.next_to_send(now.plus(12 * SECOND));
-    assert_eq!(renewals.answered(1, 0, now.plus(12 * SECOND)), Answer::Gone);
+    assert_eq!(renewals.answered(1, 0, now.plus(12 * SECOND)), RenewalOutcome::Gone);
     assert!(!lost.is_held() && renewals.is_empty());
-    assert_eq!(renewals.answered(1, 30, now.plus(13 * SECOND)), Answer::Stray);
+    assert_eq!(renewals.answered(1, 30, now.plus(13 * SECOND)), RenewalOutcome::Unexpected);
 }
 
 #[test]
@@ -87,7 +87,7 @@ async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() 
     assert!(!renewed.is_finished());
     let now = BootTime::now();
     renewals.next_to_send(now);
-    assert_eq!(renewals.answered(1, 10, now), Answer::Renewed);
+    assert_eq!(renewals.answered(1, 10, now), RenewalOutcome::Renewed);
     woken(renewed).await;
     let overdue = waiting(false);
     tokio::task::yield_now().await;
@@ -165,7 +165,7 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
         assert_eq!((renewals.len(), renewals.next_deadline()), (1, None), "it is still renewed");
         assert_eq!(renewals.next_to_send(now), Some(1));
         let response = renewals.answered(1, if exists { 10 } else { 0 }, now);
-        assert_eq!(response, if exists { Answer::Renewed } else { Answer::Gone });
+        assert_eq!(response, if exists { RenewalOutcome::Renewed } else { RenewalOutcome::Gone });
         assert_eq!((lease.is_held(), lease.why_lost()), (exists, (!exists).then_some(UNKNOWN)));
     }
 }
@@ -179,7 +179,7 @@ fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_agai
     renewals.next_to_send(start.plus(5 * SECOND));
     let late = start.plus(30 * SECOND);
     assert!(renewals.expired(late).is_empty());
-    assert_eq!(renewals.answered(1, 10, late), Answer::Late);
+    assert_eq!(renewals.answered(1, 10, late), RenewalOutcome::Late);
     assert_eq!(renewals.next_to_send(late), Some(1), "at once");
     assert_eq!(lease.why_lost(), None);
 }

@@ -62,8 +62,8 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     assert!(cost < 5 * STREAMS, "{cost} tasks");
 
     // Wait until each lease was renewed at least twice, which is after its first TTL.
-    let begun = BootTime::now();
-    let renewed_twice = begun.plus(TTL);
+    let started = BootTime::now();
+    let renewed_twice = started.plus(TTL);
     while granted.iter().any(|lease| lease.held_until() < renewed_twice.plus(TTL / 2)) {
         let lost: BTreeMap<_, usize> =
             granted.iter().filter_map(Lease::why_lost).fold(BTreeMap::new(), |mut all, why| {
@@ -71,7 +71,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
                 all
             });
         assert!(lost.is_empty(), "lost: {lost:?}");
-        assert!(BootTime::now() < begun.plus(TTL * 4), "not all are renewed");
+        assert!(BootTime::now() < started.plus(TTL * 4), "not all are renewed");
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     assert!(granted.iter().all(Lease::is_held));

@@ -27,12 +27,12 @@ pub struct Run {
     /// The mod revision of the record that started this run (`claim`).
     revision: i64,
     started: BootTime,
-    ending: tokio::sync::Mutex<Ending>,
+    result_state: tokio::sync::Mutex<ResultState>,
 }
 
 /// The progress of recording the result.
 #[derive(Default)]
-struct Ending {
+struct ResultState {
     /// The result that the first call of `finish` or `fail` gave. Later calls send the same one, so that they can tell
     /// whether it is already in etcd.
     end: Option<End>,
@@ -40,9 +40,9 @@ struct Ending {
 }
 
 /// Abandons a run if recording its result fails or is cancelled, as by the timeout of a call in Python or C.
-struct Unrecorded<'a>(Option<&'a Run>);
+struct AbandonOnDrop<'a>(Option<&'a Run>);
 
-impl Drop for Unrecorded<'_> {
+impl Drop for AbandonOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(run) = self.0 {
             tracing::warn!(
@@ -57,7 +57,7 @@ impl Drop for Unrecorded<'_> {
 impl Run {
     pub(super) fn new(store: JobStore, owner: Owner, claim: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
-        Self { lock, store, claim, revision, started: BootTime::now(), ending: Default::default() }
+        Self { lock, store, claim, revision, started: BootTime::now(), result_state: Default::default() }
     }
 
     /// The due time that this run is for.
@@ -99,20 +99,20 @@ impl Run {
     /// Records the result, a success if `failure` is None, and releases the lock.
     async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
         let (owner, deadline) = (self.lock.owner(), self.store.client.kv_client().deadline());
-        let mut ending = self.ending.lock().await;
-        if !ending.is_recorded {
+        let mut result_state = self.result_state.lock().await;
+        if !result_state.is_recorded {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let end = ending.end.get_or_insert(End { duration, failure }).clone();
+            let end = result_state.end.get_or_insert(End { duration, failure }).clone();
             let record = Record { end: Some(end), ..self.claim.clone() };
-            let mut unrecorded = Unrecorded(Some(self));
+            let mut abandon_on_drop = AbandonOnDrop(Some(self));
             if let Written::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
                 // Another run may have started. The release below reports it if the lock was lost.
                 tracing::info!(job = self.store.name, "a job's record changed during its run");
             }
-            unrecorded.0.take();
-            ending.is_recorded = true;
+            abandon_on_drop.0.take();
+            result_state.is_recorded = true;
         }
-        drop(ending);
+        drop(result_state);
         owner.release(op).await
     }
 

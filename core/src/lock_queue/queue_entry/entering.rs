@@ -129,7 +129,7 @@ impl QueueEntry {
             }
             // Another contender of this session has raised the fence.
             _ => {
-                session.saw_fence(record.mod_revision);
+                session.record_fence(record.mod_revision);
                 Ok(None)
             }
         }

@@ -16,7 +16,7 @@ use crate::transport::CallKind;
 const NOW: i64 = 0;
 
 /// The result of reading the queue.
-struct Seen {
+struct QueueRead {
     /// Whether our key still exists, with the same create revision.
     exists: bool,
     /// The result of `Mode::reads`: contenders before us, or keys of nested names (`jobs/1` below `jobs`).
@@ -148,7 +148,7 @@ impl QueueEntry {
             let read = wants.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
             match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.seen_in(result, mine))
             {
-                Ok(Seen { exists: true, before, revision })
+                Ok(QueueRead { exists: true, before, revision })
                     if are_predecessors(&self.queue, &before, mine)
                         && request.mode.blockers(&self.queue, before.clone()).is_empty() =>
                 {
@@ -159,7 +159,7 @@ impl QueueEntry {
             }
         }
         let read = wants.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
-        let Seen { exists, before, revision } = self.seen_in(kv_client.commit(read, CallKind::Read).await?, mine);
+        let QueueRead { exists, before, revision } = self.seen_in(kv_client.commit(read, CallKind::Read).await?, mine);
         if !exists {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));
@@ -168,10 +168,10 @@ impl QueueEntry {
     }
 
     /// Interprets the response to `read_queue`'s transaction. `mine` is the create revision of our key.
-    fn seen_in(&self, result: TxnResult, mine: i64) -> Seen {
+    fn seen_in(&self, result: TxnResult, mine: i64) -> QueueRead {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
         let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
-        Seen { exists, before: results.flatten().collect(), revision: result.revision }
+        QueueRead { exists, before: results.flatten().collect(), revision: result.revision }
     }
 }
 

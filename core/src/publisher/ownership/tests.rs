@@ -1,4 +1,4 @@
-use super::{Found, Ownership, Precondition};
+use super::{KeyState, Ownership, Precondition};
 use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot, Update};
 
@@ -14,8 +14,8 @@ fn events(change: Change) -> Update {
     Update::Events { revision: change.revision(), changes: vec![change], coalesced: false, settled: true }
 }
 
-fn taken(value: &str) -> Found {
-    Found::Taken(value.into())
+fn taken(value: &str) -> KeyState {
+    KeyState::Taken(value.into())
 }
 
 /// A registration whose value `a` was stored at revision 10.
@@ -33,7 +33,7 @@ fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
     assert_eq!(newer.precondition(), Precondition::Anything);
     newer.lost_response();
     assert_eq!(newer.precondition(), Precondition::Absent, "it looks before it writes once more");
-    assert_eq!(newer.refused(Some(key("b", 4, THEIRS)), b"a", OURS), Found::Outdated);
+    assert_eq!(newer.refused(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
     assert_eq!(newer.precondition(), Precondition::At(4));
 
     let mut exclusive = Ownership::new(true);
@@ -48,26 +48,26 @@ fn a_write_whose_response_was_lost_is_recognised() {
     let mut ownership = Ownership::new(false);
     ownership.granted(OURS);
     ownership.lost_response();
-    assert_eq!(ownership.refused(Some(key("a", 12, OURS)), b"a", OURS), Found::Ours(12));
-    assert_eq!(ownership.refused(Some(key("older", 11, OURS)), b"a", OURS), Found::Outdated);
+    assert_eq!(ownership.refused(Some(key("a", 12, OURS)), b"a", OURS), KeyState::Ours(12));
+    assert_eq!(ownership.refused(Some(key("older", 11, OURS)), b"a", OURS), KeyState::Outdated);
     assert_eq!(ownership.precondition(), Precondition::At(11));
 }
 
 #[test]
 fn only_a_foreign_lease_is_a_conflict() {
     let own = |value, revision| events(Change::put(key(value, revision, OURS)));
-    assert_eq!(registered().saw(own("a", 12)), Found::Ours(12));
-    assert_eq!(registered().saw(own("late", 12)), Found::Outdated, "an older write that arrived late");
-    assert_eq!(registered().saw(events(Change::put(key("a", 12, THEIRS)))), taken("a"));
-    assert_eq!(registered().saw(events(Change::put(key("old", 9, THEIRS)))), Found::Ours(10), "from before");
+    assert_eq!(registered().on_update(own("a", 12)), KeyState::Ours(12));
+    assert_eq!(registered().on_update(own("late", 12)), KeyState::Outdated, "an older write that arrived late");
+    assert_eq!(registered().on_update(events(Change::put(key("a", 12, THEIRS)))), taken("a"));
+    assert_eq!(registered().on_update(events(Change::put(key("old", 9, THEIRS)))), KeyState::Ours(10), "from before");
 }
 
 #[test]
 fn a_deleted_key_is_written_again_only_if_it_is_still_absent() {
     let mut ownership = registered();
     let delete = |revision| events(Change::delete(b"k".to_vec(), revision));
-    assert_eq!(ownership.saw(delete(9)), Found::Ours(10), "the end of an earlier one");
-    assert_eq!(ownership.saw(delete(11)), Found::Outdated);
+    assert_eq!(ownership.on_update(delete(9)), KeyState::Ours(10), "the end of an earlier one");
+    assert_eq!(ownership.on_update(delete(11)), KeyState::Outdated);
     assert_eq!((ownership.precondition(), ownership.is_gone()), (Precondition::Absent, true));
     assert_eq!(ownership.refused(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
 }
@@ -86,16 +86,20 @@ fn the_key_has_ended_with_its_lease() {
 #[test]
 fn after_a_restored_backup_an_older_owner_is_replaced() {
     let snapshot = |revision, kv: KeyValue| Update::Resync(Snapshot { revision, kvs: vec![kv] });
-    assert_eq!(registered().saw(snapshot(5, key("old", 4, THEIRS))), Found::Outdated);
-    assert_eq!(registered().saw(snapshot(20, key("new", 19, THEIRS))), taken("new"));
-    assert_eq!(registered().saw(snapshot(20, key("old", 4, THEIRS))), Found::Outdated, "the store has moved on since");
+    assert_eq!(registered().on_update(snapshot(5, key("old", 4, THEIRS))), KeyState::Outdated);
+    assert_eq!(registered().on_update(snapshot(20, key("new", 19, THEIRS))), taken("new"));
+    assert_eq!(
+        registered().on_update(snapshot(20, key("old", 4, THEIRS))),
+        KeyState::Outdated,
+        "the store has moved on since"
+    );
     let mut refused = registered();
     assert_eq!(refused.refused(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
-    assert_eq!(refused.refused(Some(key("old", 4, THEIRS)), b"a", OURS), Found::Outdated);
+    assert_eq!(refused.refused(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
     assert_eq!(refused.precondition(), Precondition::At(4));
     assert_eq!(refused.refused(Some(key("new", 6, THEIRS)), b"a", OURS), taken("new"), "registered after the restore");
-    assert_eq!(registered().saw(snapshot(20, key("a", 10, OURS))), Found::Ours(10));
-    assert_eq!(registered().saw(Update::Resync(Snapshot { revision: 20, kvs: vec![] })), Found::Outdated);
+    assert_eq!(registered().on_update(snapshot(20, key("a", 10, OURS))), KeyState::Ours(10));
+    assert_eq!(registered().on_update(Update::Resync(Snapshot { revision: 20, kvs: vec![] })), KeyState::Outdated);
 }
 
 #[test]
@@ -103,10 +107,10 @@ fn a_key_that_was_overwritten_without_a_lease_is_restored() {
     let by_hand = |value, revision| events(Change::put(key(value, revision, 0)));
     for value in ["a", "b", ""] {
         let mut ownership = registered();
-        assert_eq!(ownership.saw(by_hand(value, 15)), Found::Outdated, "{value:?}");
+        assert_eq!(ownership.on_update(by_hand(value, 15)), KeyState::Outdated, "{value:?}");
         assert_eq!(ownership.precondition(), Precondition::At(15));
         let mut refused = registered();
-        assert_eq!(refused.refused(Some(key(value, 15, 0)), b"a", OURS), Found::Outdated, "{value:?}");
+        assert_eq!(refused.refused(Some(key(value, 15, 0)), b"a", OURS), KeyState::Outdated, "{value:?}");
     }
 }
 
@@ -117,17 +121,21 @@ fn a_paused_registration_deletes_only_what_is_its_own() {
     assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::At(12), true), "it is deleted again");
     ownership.withdrawn(None, 14);
     assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::Absent, false));
-    ownership.saw(events(Change::delete(b"k".to_vec(), 14)));
-    ownership.saw(events(Change::put(key("late", 15, OURS))));
+    ownership.on_update(events(Change::delete(b"k".to_vec(), 14)));
+    ownership.on_update(events(Change::put(key("late", 15, OURS))));
     assert!(ownership.may_exist(), "a late write of ours");
     ownership.withdrawn(None, 16);
     for lease in [THEIRS, 0] {
-        ownership.saw(events(Change::put(key("b", 17, lease))));
+        ownership.on_update(events(Change::put(key("b", 17, lease))));
         assert!(!ownership.may_exist(), "it belongs to another process");
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
         ownership.withdrawn(Some(&key("b", 17, lease)), 20);
         assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
     }
     ownership.stored(21, b"a".as_slice().into());
-    assert_eq!(ownership.saw(events(Change::put(key("b", 22, 0)))), Found::Outdated, "by hand, in place of ours");
+    assert_eq!(
+        ownership.on_update(events(Change::put(key("b", 22, 0)))),
+        KeyState::Outdated,
+        "by hand, in place of ours"
+    );
 }

@@ -7,7 +7,7 @@ use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_TIMEOUT};
 use crate::lease_client::{Lease, Purpose, UNKNOWN};
-use crate::publisher::ownership::{Found, Precondition};
+use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -74,12 +74,12 @@ impl Task {
                         result.revision
                     } else {
                         match self.ownership.refused(found.clone(), &value, lease.id()) {
-                            Found::Ours(revision) => revision,
-                            Found::Outdated => {
+                            KeyState::Ours(revision) => revision,
+                            KeyState::Outdated => {
                                 self.warn_of_replaced(found.as_ref());
                                 continue;
                             }
-                            Found::Taken(other) => return Ok(Some(other)),
+                            KeyState::Taken(other) => return Ok(Some(other)),
                         }
                     }
                 }

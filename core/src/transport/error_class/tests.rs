@@ -18,7 +18,7 @@ fn caused(source: impl std::error::Error + Send + Sync + 'static) -> Status {
 
 #[test]
 fn the_servers_message_decides_and_not_its_code() {
-    use RetryAction::{Again, NewToken, None};
+    use RetryAction::{NewToken, None, Retry};
     use SendOutcome::{Refused, Unknown};
     let table = [
         (Code::Unauthenticated, "etcdserver: invalid auth token", K::Unauthenticated, Refused, NewToken),
@@ -34,20 +34,20 @@ fn the_servers_message_decides_and_not_its_code() {
         ),
         (Code::FailedPrecondition, "etcdserver: authentication is not enabled", K::Unsupported, Refused, None),
         (Code::PermissionDenied, "etcdserver: permission denied", K::PermissionDenied, Refused, None),
-        (Code::Unavailable, "etcdserver: request timed out", K::Unavailable, Unknown, Again),
+        (Code::Unavailable, "etcdserver: request timed out", K::Unavailable, Unknown, Retry),
         (
             Code::Unavailable,
             "etcdserver: request timed out, possibly due to previous leader failure",
             K::Unavailable,
             Unknown,
-            Again,
+            Retry,
         ),
-        (Code::Unavailable, "etcdserver: leader changed", K::Unavailable, Unknown, Again),
-        (Code::Unavailable, "etcdserver: server stopped", K::Unavailable, Unknown, Again),
-        (Code::Unavailable, "etcdserver: no leader", K::Unavailable, Refused, Again),
-        (Code::FailedPrecondition, "etcdserver: not leader", K::Unavailable, Refused, Again),
-        (Code::Unavailable, "etcdserver: rpc not supported for learner", K::Unavailable, Refused, Again),
-        (Code::ResourceExhausted, "etcdserver: too many requests", K::ResourceExhausted, Refused, Again),
+        (Code::Unavailable, "etcdserver: leader changed", K::Unavailable, Unknown, Retry),
+        (Code::Unavailable, "etcdserver: server stopped", K::Unavailable, Unknown, Retry),
+        (Code::Unavailable, "etcdserver: no leader", K::Unavailable, Refused, Retry),
+        (Code::FailedPrecondition, "etcdserver: not leader", K::Unavailable, Refused, Retry),
+        (Code::Unavailable, "etcdserver: rpc not supported for learner", K::Unavailable, Refused, Retry),
+        (Code::ResourceExhausted, "etcdserver: too many requests", K::ResourceExhausted, Refused, Retry),
         (Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded", K::ResourceExhausted, Unknown, None),
         (Code::InvalidArgument, "etcdserver: request is too large", K::ResourceExhausted, Refused, None),
         (
@@ -82,21 +82,21 @@ fn the_servers_message_decides_and_not_its_code() {
             "grpc-status header missing, mapped from HTTP status code 503",
             K::Unavailable,
             Unknown,
-            Again,
+            Retry,
         ),
-        (Code::Unknown, "grpc-status header missing, HTTP status 200", K::Unavailable, Unknown, Again),
-        (Code::Unavailable, "a proxy answered with HTTP status 404 Not Found", K::Unavailable, Unknown, Again),
-        (Code::Unavailable, "a proxy answered with HTTP status 403 Forbidden", K::Unavailable, Refused, Again),
+        (Code::Unknown, "grpc-status header missing, HTTP status 200", K::Unavailable, Unknown, Retry),
+        (Code::Unavailable, "a proxy answered with HTTP status 404 Not Found", K::Unavailable, Unknown, Retry),
+        (Code::Unavailable, "a proxy answered with HTTP status 403 Forbidden", K::Unavailable, Refused, Retry),
         (Code::ResourceExhausted, "a proxy answered with HTTP status 413", K::ResourceExhausted, Refused, None),
         // Envoy's responses for a request without a route, and for one that it denies.
-        (Code::Unimplemented, "", K::Unavailable, Unknown, Again),
-        (Code::PermissionDenied, "RBAC: access denied", K::Unavailable, Unknown, Again),
-        (Code::DeadlineExceeded, "context deadline exceeded", K::Unavailable, Unknown, Again),
+        (Code::Unimplemented, "", K::Unavailable, Unknown, Retry),
+        (Code::PermissionDenied, "RBAC: access denied", K::Unavailable, Unknown, Retry),
+        (Code::DeadlineExceeded, "context deadline exceeded", K::Unavailable, Unknown, Retry),
         // Errors of raft and the lessor, for which etcd has no code.
-        (Code::Unknown, "raft proposal dropped", K::Unavailable, Refused, Again),
-        (Code::Unknown, "raft: stopped", K::Unavailable, Unknown, Again),
-        (Code::Unknown, "not a primary lessor", K::Unavailable, Refused, Again),
-        (Code::Cancelled, "context canceled", K::Unavailable, Unknown, Again),
+        (Code::Unknown, "raft proposal dropped", K::Unavailable, Refused, Retry),
+        (Code::Unknown, "raft: stopped", K::Unavailable, Unknown, Retry),
+        (Code::Unknown, "not a primary lessor", K::Unavailable, Refused, Retry),
+        (Code::Cancelled, "context canceled", K::Unavailable, Unknown, Retry),
         (Code::Unknown, "an unknown message", K::Internal, Unknown, None),
     ];
     for (code, text, kind, outcome, action) in table {
@@ -111,7 +111,7 @@ fn what_was_never_sent_is_known_by_its_source() {
     let unreachable = Status::from_error(never_sent(&[(EndpointId(0), "http://a:1: Connection refused".to_string())]));
     for error in [connect, unreachable] {
         assert_eq!(class(&error).outcome, SendOutcome::NeverSent);
-        assert_eq!(class(&error).action, RetryAction::Again);
+        assert_eq!(class(&error).action, RetryAction::Retry);
         assert!(into_error("kv.put", b"/k", &error).to_string().contains("refused"));
     }
 }

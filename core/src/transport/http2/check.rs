@@ -38,7 +38,7 @@ impl Check {
     pub(super) async fn run(&mut self) -> Result<(), h2::Error> {
         let requests = self.requests.upgrade().filter(|_| self.target.avoids_pings());
         match requests.map(|requests| SendRequest::clone(&requests)) {
-            Some(requests) => self.ask(requests).await,
+            Some(requests) => self.send(requests).await,
             None => {
                 self.pings.send_ping(Ping::opaque())?;
                 poll_fn(|cx| self.pings.poll_pong(cx)).await.map(drop)
@@ -46,7 +46,7 @@ impl Check {
         }
     }
 
-    async fn ask(&self, requests: SendRequest<Bytes>) -> Result<(), h2::Error> {
+    async fn send(&self, requests: SendRequest<Bytes>) -> Result<(), h2::Error> {
         let mut head = grpc::head(METHOD);
         self.target.address(&mut head);
         let (response, mut stream) = requests.ready().await?.send_request(head, false)?;

@@ -96,7 +96,7 @@ impl Connection {
     ///
     /// # Cancel safety
     /// Dropping the future ends the stream.
-    pub(in crate::transport) async fn ask<R: wire::Request>(
+    pub(in crate::transport) async fn call<R: wire::Request>(
         &self,
         token: Option<&HeaderValue>,
         request: &R,

@@ -32,12 +32,12 @@ pub(in crate::transport) struct Upload {
     /// end-of-stream flag. This saves a frame.
     held: Option<Bytes>,
     /// Whether the first message was handed to h2.
-    has_begun: bool,
+    has_started: bool,
 }
 
 impl Upload {
     pub(in crate::transport) fn new(body: Body, stream: SendStream<Bytes>) -> Self {
-        Self { body, stream, held: None, has_begun: false }
+        Self { body, stream, held: None, has_started: false }
     }
 }
 
@@ -65,12 +65,12 @@ impl Future for Upload {
             // The first message is sent together with the headers, without waiting for flow-control capacity: one
             // system call, one segment. Of the later messages, at most one is buffered here until the server accepts
             // more.
-            if this.held.is_some() && this.has_begun && ready!(poll_capacity(&mut this.stream, cx)).is_err() {
+            if this.held.is_some() && this.has_started && ready!(poll_capacity(&mut this.stream, cx)).is_err() {
                 return Poll::Ready(Ok(()));
             }
             let next = Pin::new(&mut this.body).poll_frame(cx);
             let held = this.held.take();
-            this.has_begun |= held.is_some();
+            this.has_started |= held.is_some();
             let is_last = matches!(next, Poll::Ready(None));
             if (held.is_some() || is_last) && this.stream.send_data(held.unwrap_or_default(), is_last).is_err() {
                 return Poll::Ready(Ok(()));

@@ -28,7 +28,7 @@ impl UnsentMessage {
     }
 
     /// Whether the message was neither sent nor withdrawn.
-    pub(in crate::transport) fn is_here(&self) -> bool {
+    pub(in crate::transport) fn is_pending(&self) -> bool {
         locked(&self.0).is_some()
     }
 }

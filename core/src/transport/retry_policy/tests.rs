@@ -19,7 +19,7 @@ fn policy_with_one_attempt(kind: CallKind) -> RetryPolicy {
 #[test]
 fn a_write_with_an_unknown_outcome_is_not_sent_again() {
     let mut policy = policy_with_one_attempt(CallKind::Write);
-    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Again)), RetryDecision::Stop);
+    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Stop);
     assert!(policy.maybe_applied(0));
 }
 
@@ -27,7 +27,7 @@ fn a_write_with_an_unknown_outcome_is_not_sent_again() {
 fn a_write_that_was_never_sent_or_was_refused_is_sent_again() {
     for outcome in [SendOutcome::NeverSent, SendOutcome::Refused] {
         let mut policy = policy_with_one_attempt(CallKind::Write);
-        assert!(matches!(policy.failed(class(outcome, RetryAction::Again)), RetryDecision::Pause(_)));
+        assert!(matches!(policy.failed(class(outcome, RetryAction::Retry)), RetryDecision::Pause(_)));
         assert!(!policy.maybe_applied(0));
     }
 }
@@ -60,8 +60,8 @@ fn a_repeatable_write_is_repeated_only_if_its_endpoint_does_not_answer_probes() 
 fn a_failed_read_waits_for_the_attempts_in_flight() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     policy.started();
-    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Again)), RetryDecision::Wait);
-    assert!(matches!(policy.failed(class(SendOutcome::Unknown, RetryAction::Again)), RetryDecision::Pause(_)));
+    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Wait);
+    assert!(matches!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Pause(_)));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn pauses_grow_and_stay_short() {
     let mut before = std::time::Duration::ZERO;
     for _ in 0..50 {
         policy.started();
-        let RetryDecision::Pause(pause) = policy.failed(class(SendOutcome::NeverSent, RetryAction::Again)) else {
+        let RetryDecision::Pause(pause) = policy.failed(class(SendOutcome::NeverSent, RetryAction::Retry)) else {
             unreachable!("nothing is in flight")
         };
         assert!(pause >= before && pause <= super::MAX_PAUSE);
@@ -94,7 +94,7 @@ enum Event {
 
 fn event() -> impl Strategy<Value = Event> {
     let outcome = prop_oneof![Just(SendOutcome::NeverSent), Just(SendOutcome::Refused), Just(SendOutcome::Unknown)];
-    let action = prop_oneof![Just(RetryAction::None), Just(RetryAction::Again), Just(RetryAction::NewToken)];
+    let action = prop_oneof![Just(RetryAction::None), Just(RetryAction::Retry), Just(RetryAction::NewToken)];
     prop_oneof![
         (outcome, action).prop_map(|(outcome, action)| Event::Fails(outcome, action)),
         any::<bool>().prop_map(|withdrawn| Event::Silence { withdrawn }),

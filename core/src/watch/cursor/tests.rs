@@ -74,19 +74,19 @@ fn a_progress_notification_moves_the_place_to_resume_from_but_a_creation_does_no
 
 #[test]
 fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_a_gap() {
-    let begun_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
+    let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::now(100);
     assert_eq!(cursor.start(), None);
     assert_eq!(cursor.step(Message { canceled: true, ..Message::default() }), Step::Resume);
     assert_eq!(cursor.start(), None, "it has not begun");
-    assert_eq!(cursor.step(begun_at(100)), Step::Deliver(vec![]));
+    assert_eq!(cursor.step(started_at(100)), Step::Deliver(vec![]));
     assert_eq!(cursor.start(), Some(100));
 
     let mut cursor = Cursor::now(100);
-    assert_eq!(cursor.step(begun_at(105)), Step::Gap);
+    assert_eq!(cursor.step(started_at(105)), Step::Gap);
     assert_eq!(cursor.start(), Some(105));
     assert_eq!(cursor.step(events(&[107])), Step::Deliver(vec![put("a", 107)]));
-    assert_eq!(cursor.step(begun_at(107)), Step::Deliver(vec![]), "resumed, not begun");
+    assert_eq!(cursor.step(started_at(107)), Step::Deliver(vec![]), "resumed, not begun");
 }
 
 #[test]
@@ -131,15 +131,15 @@ fn a_member_that_lags_at_the_first_creation_does_not_count_as_a_restore() {
 
 #[test]
 fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_connection() {
-    let begun_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
+    let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::requested(100);
     for revision in [50, 60, 55] {
-        assert_eq!(cursor.step(begun_at(revision)), Step::Deliver(vec![]));
+        assert_eq!(cursor.step(started_at(revision)), Step::Deliver(vec![]));
         assert_eq!(cursor.step(Message { cluster: 1, revision, ..Message::default() }), Step::Deliver(vec![]));
         assert_eq!(cursor.start(), Some(99));
     }
     assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![put("a", 100)]));
-    assert_eq!(cursor.step(begun_at(99)), Step::Invalidated(Cause::StoreBehind), "behind what was seen");
+    assert_eq!(cursor.step(started_at(99)), Step::Invalidated(Cause::StoreBehind), "behind what was seen");
 }
 
 #[test]

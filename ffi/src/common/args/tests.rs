@@ -42,11 +42,11 @@ fn a_struct_that_was_never_initialised_is_refused() {
 
 #[test]
 fn timeouts_have_a_default_no_limit_and_a_range() {
-    assert_eq!(limit("test", 0).expect("default"), Limit::Default);
-    assert_eq!(limit("test", -1).expect("none"), Limit::Never);
-    assert_eq!(limit("test", 5).expect("5 ms"), Limit::After(Duration::from_millis(5)));
+    assert_eq!(parse_timeout("test", 0).expect("default"), Timeout::Default);
+    assert_eq!(parse_timeout("test", -1).expect("none"), Timeout::Never);
+    assert_eq!(parse_timeout("test", 5).expect("5 ms"), Timeout::After(Duration::from_millis(5)));
     for wrong in [-2, i64::MIN, i64::MAX, MAX_MS + 1] {
-        assert!(limit("test", wrong).expect_err("refused").to_string().contains("timeout_ms"));
+        assert!(parse_timeout("test", wrong).expect_err("refused").to_string().contains("timeout_ms"));
     }
 }
 

@@ -5,7 +5,7 @@ use std::ptr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, allow_signals, guarded, invalid, or_key};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals, guarded, invalid, or_key};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, Pending};
@@ -58,7 +58,7 @@ impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore
 pub(crate) struct Ready<O, W, M> {
     /// The client, or another object whose `Background` runs the work.
     pub(crate) owner: Arc<O>,
-    pub(crate) limits: (Limit, CancelToken),
+    pub(crate) wait: (Timeout, CancelToken),
     /// The key for errors that name none.
     pub(crate) key: String,
     /// Whether the call writes that key. If the timeout ends the call, the write may still have been applied.
@@ -87,7 +87,7 @@ where
     let user = UserData::new(user_data, user_free);
     enter(op, err, move || {
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
-        let Ready { owner, limits: (limit, cancel), key, writes, work, make } = ready(op)?;
+        let Ready { owner, wait: (timeout, cancel), key, writes, work, make } = ready(op)?;
         let background = (*owner).as_ref();
         let (runtime, executor) = (background.runtime(op)?, background.executor.clone());
         let pending = Pending::begin(background, op)?;
@@ -99,7 +99,7 @@ where
                     Ok(make(result?, owner))
                 });
                 let described =
-                    |failure| if writes { mark_timed_out_write(failure, limit, &key) } else { or_key(failure, key) };
+                    |failure| if writes { mark_timed_out_write(failure, timeout, &key) } else { or_key(failure, key) };
                 match made {
                     Ok(made) => allow_signals(|| callback.call(user.data(), OK, Some(made), ptr::null_mut())),
                     Err(failure) => {
@@ -114,7 +114,7 @@ where
             };
             executor.push(Box::new(job));
         };
-        Operation::start(&runtime, op, limit, cancel, work.into_future(), complete);
+        Operation::start(&runtime, op, timeout, cancel, work.into_future(), complete);
         Ok(OK)
     })
 }

@@ -3,7 +3,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Limit, Operation, allow_signals};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, Pending};
@@ -39,7 +39,7 @@ pub(crate) fn subscribe(
         // Released, or the subscription has ended: there is nothing to report.
         _ => events.cancel(),
     };
-    Operation::start(&runtime, op, Limit::Never, cancelled, work, complete);
+    Operation::start(&runtime, op, Timeout::Never, cancelled, work, complete);
     Ok(())
 }
 

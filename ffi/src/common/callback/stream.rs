@@ -10,7 +10,7 @@ use std::future::ready;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, StreamExt};
-use gocore_etcd_core::bridge::{CancelToken, EventStream, Limit, Operation, allow_signals, invalid};
+use gocore_etcd_core::bridge::{CancelToken, EventStream, Operation, Timeout, allow_signals, invalid};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::user_data::UserData;
@@ -83,7 +83,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
             events.cancel();
         }
     };
-    Operation::start(&runtime, op, Limit::Never, ended, work, complete);
+    Operation::start(&runtime, op, Timeout::Never, ended, work, complete);
     Ok(())
 }
 

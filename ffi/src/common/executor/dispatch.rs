@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::{Generation, Limit, allow_signals, failed};
+use gocore_etcd_core::bridge::{Generation, Timeout, allow_signals, failed};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, pool, run};
@@ -72,11 +72,11 @@ impl Queue {
 
     /// Waits for the first job, then runs up to `max` jobs; 0 means those that are queued by then. Returns how many
     /// ran.
-    pub(crate) fn dispatch(&self, max: usize, limit: Limit) -> usize {
-        let deadline = match limit {
-            Limit::Default => Some(Instant::now()),
-            Limit::After(duration) => Instant::now().checked_add(duration),
-            Limit::Never => None,
+    pub(crate) fn dispatch(&self, max: usize, timeout: Timeout) -> usize {
+        let deadline = match timeout {
+            Timeout::Default => Some(Instant::now()),
+            Timeout::After(duration) => Instant::now().checked_add(duration),
+            Timeout::Never => None,
         };
         let mut state = self.lock();
         while state.jobs.is_empty() && !state.abandoned {
@@ -203,7 +203,7 @@ mod tests {
         executor.push(job("first"));
         executor.push(job("second"));
         executor.push_urgent(job("loss"));
-        assert_eq!(queue.dispatch(0, Limit::Default), 3);
+        assert_eq!(queue.dispatch(0, Timeout::Default), 3);
         assert_eq!(order.try_iter().collect::<Vec<_>>(), ["loss", "first", "second"]);
     }
 }

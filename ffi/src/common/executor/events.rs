@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{
-    CancelToken, Generation, Limit, allow_signals, failed, guarded, happens_after, happens_before,
+    CancelToken, Generation, Timeout, allow_signals, failed, guarded, happens_after, happens_before,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 
@@ -117,7 +117,7 @@ impl Events {
     ///
     /// # Errors
     /// WrongContext where it could wait for itself, or for a callback that waits for it. DeadlineExceeded.
-    pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, limit: Limit) -> Result<()> {
+    pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         if !self.executor.may_be_waited_for() {
             return Err(failed(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
         }
@@ -125,9 +125,9 @@ impl Events {
         // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the
         // application to dispatch. Otherwise that thread ends it.
         self.end(self.lock());
-        let timeout = match limit {
-            Limit::After(duration) => duration,
-            Limit::Default | Limit::Never => Duration::MAX,
+        let timeout = match timeout {
+            Timeout::After(duration) => duration,
+            Timeout::Default | Timeout::Never => Duration::MAX,
         };
         let (ended, changed) = &self.ended;
         let has_ended = allow_signals(|| {

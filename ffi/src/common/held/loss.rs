@@ -11,7 +11,7 @@ use gocore_etcd_core::held::Losable;
 use gocore_etcd_core::{ErrorKind, LossReason, Result};
 
 use super::HeldShared;
-use crate::common::args::limit;
+use crate::common::args::parse_timeout;
 use crate::common::callback::loss;
 use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
@@ -48,12 +48,12 @@ pub(crate) fn wait_lost<T: Losable>(
     timeout_ms: i64,
     cancel: *const gocore_etcd_cancel_token,
 ) -> Result<gocore_etcd_status> {
-    let limit = limit(op, timeout_ms)?;
+    let timeout = parse_timeout(op, timeout_ms)?;
     let cancel = cancel_token(op, cancel)?;
     let (loss, client) = (shared.held.loss(), shared.client.clone());
     // Drop our reference first, so that waiting does not keep the lock, leadership or lease held.
     drop(shared);
-    let waited = wait(&client.runtime(op)?, op, limit, cancel, async move {
+    let waited = wait(&client.runtime(op)?, op, timeout, cancel, async move {
         loss.await;
         Ok(OK)
     });

@@ -8,12 +8,12 @@ use std::ptr;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, stream};
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Limit, invalid};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Timeout, invalid};
 use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
 
-use crate::common::args::{handle, limit, lossy_string};
+use crate::common::args::{handle, lossy_string, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::callback::stream::listen;
 use crate::common::callback::user_data::UserData;
@@ -21,7 +21,7 @@ use crate::common::entry_point::shielded;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::manager::{
-    Changer, Done, Managed, ManagerShared, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
+    Done, Managed, ManagerShared, UpdateCallback, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
 };
 use crate::config::source::document;
 
@@ -157,7 +157,7 @@ pub extern "C" fn gocore_etcd_config_manager_read_async(
     begin("config.read_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let read = manager.managed.clone().read_async();
-        Ok(ready(manager, limit(op, timeout_ms)?, false, read))
+        Ok(ready(manager, parse_timeout(op, timeout_ms)?, false, read))
     })
 }
 
@@ -184,7 +184,7 @@ pub extern "C" fn gocore_etcd_config_manager_write_async(
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
         let write = manager.managed.clone().write_async(document);
-        Ok(ready(manager, limit(op, timeout_ms)?, true, write))
+        Ok(ready(manager, parse_timeout(op, timeout_ms)?, true, write))
     })
 }
 
@@ -217,8 +217,8 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
     begin("config.update_async", done, (ptr::null_mut(), None), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        let update = manager.managed.clone().update_async(Changer { change, user: shared });
-        Ok(ready(manager, limit(op, timeout_ms)?, true, update))
+        let update = manager.managed.clone().update_async(UpdateCallback { change, user: shared });
+        Ok(ready(manager, parse_timeout(op, timeout_ms)?, true, update))
     })
 }
 
@@ -242,19 +242,19 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
 ) -> gocore_etcd_status {
     begin("config.watch_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
-        let limit = limit(op, timeout_ms)?;
-        let watch = manager.clone().start_watch_async("config.watch", limit);
-        Ok(ready(manager, limit, false, watch))
+        let timeout = parse_timeout(op, timeout_ms)?;
+        let watch = manager.clone().start_watch_async("config.watch", timeout);
+        Ok(ready(manager, timeout, false, watch))
     })
 }
 
 /// Prepares work on a manager that returns nothing but success.
 fn ready<W>(
     manager: Arc<ManagerShared>,
-    limit: Limit,
+    timeout: Timeout,
     writes: bool,
     work: W,
 ) -> Ready<ManagerShared, W, fn((), Arc<ManagerShared>)> {
     let key = manager.managed.name.clone();
-    Ready { owner: manager, limits: (limit, CancelToken::new()), key, writes, work, make: |(), _| () }
+    Ready { owner: manager, wait: (timeout, CancelToken::new()), key, writes, work, make: |(), _| () }
 }

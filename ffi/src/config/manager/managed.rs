@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use futures_util::{Stream, StreamExt, stream};
-use gocore_etcd_core::bridge::{BlockedSignals, Generation, Limit, allow_signals};
-use gocore_etcd_core::config::engine::{Candidate, Engine, Given};
+use gocore_etcd_core::bridge::{BlockedSignals, Generation, Timeout, allow_signals};
+use gocore_etcd_core::config::engine::{Candidate, Engine, Snapshot};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 use tokio::sync::{broadcast, oneshot};
 
 use super::Json;
-use super::changer::Changer;
+use super::update_callback::UpdateCallback;
 use crate::common::background::{Background, Pending, Running};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -106,13 +106,13 @@ impl ManagerShared {
     }
 
     /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
-    pub(crate) fn start_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
-        self.watch_after(op, self.managed.read_to_watch(op, limit))
+    pub(crate) fn start_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
+        self.watch_after(op, self.managed.read_to_watch(op, timeout))
     }
 
     /// As [`ManagerShared::start_watch`], without blocking.
-    pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, limit: Limit) -> Result<()> {
-        let read = self.managed.clone().read_to_watch_async(limit == Limit::Never).await;
+    pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
+        let read = self.managed.clone().read_to_watch_async(timeout == Timeout::Never).await;
         self.watch_after(op, read)
     }
 
@@ -177,23 +177,23 @@ impl Managed {
     }
 
     /// Reads all sources. The validator runs on this thread.
-    pub(crate) fn read(&self, op: &'static str, limit: Limit) -> Result<()> {
+    pub(crate) fn read(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
-        let candidate = self.background.wait(op, limit, async move { engine.read().await })?;
-        self.decide(op, Limit::Never, candidate)
+        let candidate = self.background.wait(op, timeout, async move { engine.read().await })?;
+        self.decide(op, Timeout::Never, candidate)
     }
 
     /// As [`Managed::read`], before a watch. Without a timeout, it waits until the base can be reached.
-    fn read_to_watch(&self, op: &'static str, limit: Limit) -> Result<()> {
+    fn read_to_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
-        let read = async move { engine.read_to_watch(limit == Limit::Never).await };
-        let candidate = self.background.wait(op, limit, read)?;
-        self.decide(op, Limit::Never, candidate)
+        let read = async move { engine.read_to_watch(timeout == Timeout::Never).await };
+        let candidate = self.background.wait(op, timeout, read)?;
+        self.decide(op, Timeout::Never, candidate)
     }
 
     /// Stores a document. The validator runs on this thread.
-    pub(crate) fn write(&self, op: &'static str, limit: Limit, document: Document) -> Result<()> {
-        self.write_to(op, limit, self.engine.given(), document, false)
+    pub(crate) fn write(&self, op: &'static str, timeout: Timeout, document: Document) -> Result<()> {
+        self.write_to(op, timeout, self.engine.snapshot(), document, false)
     }
 
     /// Lets `change` change the newest configuration, and stores the result, if there is one. Repeats that after a
@@ -201,15 +201,15 @@ impl Managed {
     pub(crate) fn update(
         &self,
         op: &'static str,
-        limit: Limit,
+        timeout: Timeout,
         mut change: impl FnMut(&CStr) -> Option<Result<Document>>,
     ) -> Result<()> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
-            self.read(op, left(limit, begun))?;
-            let given = self.engine.given();
-            let Some(document) = change(given.value()) else { return Ok(()) };
-            match self.write_to(op, left(limit, begun), given, document?, true) {
+            self.read(op, left(timeout, started))?;
+            let snapshot = self.engine.snapshot();
+            let Some(document) = change(snapshot.value()) else { return Ok(()) };
+            match self.write_to(op, left(timeout, started), snapshot, document?, true) {
                 // Another client has written first. Read again and retry.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
@@ -220,35 +220,35 @@ impl Managed {
     fn write_to(
         &self,
         op: &'static str,
-        limit: Limit,
-        given: Given<Json>,
+        timeout: Timeout,
+        snapshot: Snapshot<Json>,
         document: Document,
         is_strict: bool,
     ) -> Result<()> {
-        let begun = Instant::now();
+        let started = Instant::now();
         let (engine, wanted) = (self.engine.clone(), document.clone());
-        let write = async move { engine.write_to(&given, wanted, is_strict).await };
-        let candidate = self.background.wait(op, limit, write)?;
+        let write = async move { engine.write_to(&snapshot, wanted, is_strict).await };
+        let candidate = self.background.wait(op, timeout, write)?;
         if let Some(own) = own(&document, &candidate)
             && let Err(why) = self.validator.check(&own)
         {
             return Err(candidate.refuse(why));
         }
-        let left = left(limit, begun);
+        let left = left(timeout, started);
         self.decide(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
     }
 
     /// Validates a candidate and applies it.
-    fn decide(&self, op: &'static str, limit: Limit, candidate: Candidate<Json>) -> Result<()> {
+    fn decide(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<()> {
         let merged = Json::from(json(candidate.document()));
         let checked = self.validator.check(&merged);
         // The validator may have forked. The child cannot continue.
         self.created_in.check(op)?;
         if let Err(why) = checked {
-            return self.decide(op, limit, candidate.fall_back(why)?);
+            return self.decide(op, timeout, candidate.fall_back(why)?);
         }
         let document = candidate.document().clone();
-        self.background.wait(op, limit, candidate.accept(document, merged))
+        self.background.wait(op, timeout, candidate.accept(document, merged))
     }
 
     /// As [`Managed::read`], without blocking. The validator runs where callbacks run.
@@ -265,17 +265,17 @@ impl Managed {
 
     /// As [`Managed::write`], without blocking. The validator runs where callbacks run.
     pub(crate) async fn write_async(self: Arc<Self>, document: Document) -> Result<()> {
-        self.write_to_async(&self.engine.given(), document, false).await
+        self.write_to_async(&self.engine.snapshot(), document, false).await
     }
 
     /// As [`Managed::update`], without blocking. `change` and the validator run where callbacks run.
-    pub(crate) async fn update_async(self: Arc<Self>, change: Changer) -> Result<()> {
+    pub(crate) async fn update_async(self: Arc<Self>, change: UpdateCallback) -> Result<()> {
         loop {
             self.clone().read_async().await?;
-            let given = self.engine.given();
-            let changed = change.change(&self.background, given.value().clone());
+            let snapshot = self.engine.snapshot();
+            let changed = change.change(&self.background, snapshot.value().clone());
             let Some(document) = changed.await else { return Ok(()) };
-            match self.write_to_async(&given, document?, true).await {
+            match self.write_to_async(&snapshot, document?, true).await {
                 // Another client has written first. Read again and retry.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
@@ -283,8 +283,13 @@ impl Managed {
         }
     }
 
-    async fn write_to_async(self: &Arc<Self>, given: &Given<Json>, document: Document, is_strict: bool) -> Result<()> {
-        let candidate = self.engine.write_to(given, document.clone(), is_strict).await?;
+    async fn write_to_async(
+        self: &Arc<Self>,
+        snapshot: &Snapshot<Json>,
+        document: Document,
+        is_strict: bool,
+    ) -> Result<()> {
+        let candidate = self.engine.write_to(snapshot, document.clone(), is_strict).await?;
         if let Some(own) = own(&document, &candidate)
             && let Err(why) = self.check_async(own).await
         {
@@ -331,7 +336,7 @@ impl Managed {
         let user = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
             let _blocked = BlockedSignals::new();
-            if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Limit::Never, candidate)) {
+            if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Timeout::Never, candidate)) {
                 managed.report(error);
             }
         };
@@ -354,10 +359,10 @@ impl Managed {
     }
 }
 
-/// The remainder of a timeout that started at `begun`.
-fn left(limit: Limit, begun: Instant) -> Limit {
-    match limit {
-        Limit::After(limit) => Limit::After(limit.saturating_sub(begun.elapsed())),
+/// The remainder of a timeout that started at `started`.
+fn left(timeout: Timeout, started: Instant) -> Timeout {
+    match timeout {
+        Timeout::After(timeout) => Timeout::After(timeout.saturating_sub(started.elapsed())),
         other => other,
     }
 }

@@ -16,7 +16,7 @@ use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 
 use crate::common::args::{Handle, getter, shared_getter, string};
-use crate::common::entry_point::{OK, enter_unshared};
+use crate::common::entry_point::{OK, enter_without_signal_mask};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, Plain};
 use crate::config::manager::gocore_etcd_config_manager;
@@ -39,7 +39,7 @@ pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
     shared_getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
-        Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.managed.engine.given().document())),
+        Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.managed.engine.snapshot().document())),
         Err(_) => ptr::null_mut(),
     })
 }
@@ -56,11 +56,11 @@ pub extern "C" fn gocore_etcd_config_snapshot_parse(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.snapshot";
-    enter_unshared(op, err, || {
+    enter_without_signal_mask(op, err, || {
         let out = Out::new(op, "snapshot", snapshot)?;
         // Converted once here, and not by each getter.
-        let written = document(op, "json", json)?.written();
-        out.give(gocore_etcd_config_snapshot(Document::from_written((*written).clone())));
+        let raw = document(op, "json", json)?.raw();
+        out.give(gocore_etcd_config_snapshot(Document::from_raw((*raw).clone())));
         Ok(OK)
     })
 }
@@ -84,7 +84,9 @@ fn get_plain<T: Default>(
     read: impl FnOnce(&Document, &str) -> Result<T>,
 ) -> gocore_etcd_status {
     let out = Plain::new(value);
-    enter_unshared(OP, err, || get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value))))
+    enter_without_signal_mask(OP, err, || {
+        get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value)))
+    })
 }
 
 fn malformed(path: &str, why: &str) -> Error {
@@ -196,7 +198,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_string(
     value: *mut *mut c_char,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    enter_unshared(OP, err, || {
+    enter_without_signal_mask(OP, err, || {
         let out = Out::new(OP, "value", value)?;
         get(snapshot, path, |document, path| {
             let string = CString::new(typed_at::<String>(document, path)?);

@@ -6,10 +6,10 @@ use std::ffi::{CString, c_char, c_void};
 use std::ptr;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::{CancelToken, Limit};
+use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, Result};
 
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Callback, Ready, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -117,11 +117,11 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
 ) -> gocore_etcd_status {
     begin("config.load_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
-        let (limited, limit) = source.with_limit(limit(op, timeout_ms)?);
-        let (limits, key) = ((limit, CancelToken::new()), limited.name().to_owned());
+        let (limited, timeout) = source.with_timeout(parse_timeout(op, timeout_ms)?);
+        let (wait, key) = ((timeout, CancelToken::new()), limited.name().to_owned());
         let work = async move { limited.load().await };
         let owner = source.background.clone();
-        Ok(Ready { owner, limits, key, writes: false, work, make: |document, _| document })
+        Ok(Ready { owner, wait, key, writes: false, work, make: |document, _| document })
     })
 }
 
@@ -149,10 +149,10 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
     begin("config.save_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
         let document = document(op, "json", json)?;
-        let (save, limit) = Save::new(op, &source, options, timeout_ms)?;
-        let (limits, key) = ((limit, CancelToken::new()), save.key());
+        let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (wait, key) = ((timeout, CancelToken::new()), save.key());
         let owner = source.background.clone();
-        Ok(Ready { owner, limits, key, writes: true, work: save.of(document), make: |revision, _| revision })
+        Ok(Ready { owner, wait, key, writes: true, work: save.of(document), make: |revision, _| revision })
     })
 }
 
@@ -179,11 +179,11 @@ pub extern "C" fn gocore_etcd_config_source_save_from_async(
 ) -> gocore_etcd_status {
     begin("config.save_from_async", callback, (user_data, user_free), err, |op| {
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
-        let (save, save_limit) = Save::new(op, &source, options, timeout_ms)?;
-        let (from, load_limit) = other.with_limit(limit(op, timeout_ms)?);
-        let limit = if save_limit == Limit::Never { load_limit } else { save_limit };
-        let (owner, limits, key) = (source.background.clone(), (limit, CancelToken::new()), save.key());
+        let (save, save_timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (from, load_timeout) = other.with_timeout(parse_timeout(op, timeout_ms)?);
+        let timeout = if save_timeout == Timeout::Never { load_timeout } else { save_timeout };
+        let (owner, wait, key) = (source.background.clone(), (timeout, CancelToken::new()), save.key());
         let work = async move { save.of(from.load().await?).await };
-        Ok(Ready { owner, limits, key, writes: true, work, make: |revision, _| revision })
+        Ok(Ready { owner, wait, key, writes: true, work, make: |revision, _| revision })
     })
 }

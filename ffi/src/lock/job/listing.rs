@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::{CancelToken, checked_jobs, unix_millis};
 use gocore_etcd_core::{Job, JobState};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, limit};
+use crate::common::args::{getter, handle, parse_timeout};
 use crate::common::callback::completion::{Ready, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -80,7 +80,7 @@ pub extern "C" fn gocore_etcd_jobs_list(
     enter(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
-        out.give(client.wait(op, limit(op, timeout_ms)?, checked_jobs(&client.client)?)?.into());
+        out.give(client.wait(op, parse_timeout(op, timeout_ms)?, checked_jobs(&client.client)?)?.into());
         Ok(OK)
     })
 }
@@ -116,16 +116,9 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
 ) -> gocore_etcd_status {
     begin("job.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let limits = (limit(op, timeout_ms)?, CancelToken::new());
+        let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());
-        Ok(Ready {
-            owner: client,
-            limits,
-            key,
-            writes: false,
-            work,
-            make: |jobs, _| gocore_etcd_job_listing::from(jobs),
-        })
+        Ok(Ready { owner: client, wait, key, writes: false, work, make: |jobs, _| gocore_etcd_job_listing::from(jobs) })
     })
 }
 

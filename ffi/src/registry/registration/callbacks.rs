@@ -6,7 +6,7 @@ use std::ffi::c_void;
 
 use gocore_etcd_core::bridge::{checked_update, start_pause};
 
-use crate::common::args::{handle, limit};
+use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::listen;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -62,7 +62,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
 ) -> gocore_etcd_status {
     begin("registration.update_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
-        let (update, limit) = (read_update(op, update)?, limit(op, timeout_ms)?);
+        let (update, timeout) = (read_update(op, update)?, parse_timeout(op, timeout_ms)?);
         let updated = checked_update(&registration.held, update)?;
         // If the handle is freed meanwhile, the instance is deregistered only after the change.
         let kept = registration.clone();
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
             drop(kept);
             updated
         };
-        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -95,9 +95,9 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     begin("registration.pause_async", callback, (user_data, user_free), err, |op| {
-        let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
+        let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, true);
-        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -119,9 +119,9 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     begin("registration.resume_async", callback, (user_data, user_free), err, |op| {
-        let (registration, limit) = (handle(op, "registration", registration)?, limit(op, timeout_ms)?);
+        let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, false);
-        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -145,8 +145,8 @@ pub extern "C" fn gocore_etcd_registration_deregister_async(
 ) -> gocore_etcd_status {
     begin("registration.deregister_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
-        let (ended, limit) = (registration.held.clone(), limit(op, timeout_ms)?);
+        let (ended, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { ended.deregister().await };
-        Ok(held::change_async(op, &registration.client, registration.held.key(), limit, work))
+        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

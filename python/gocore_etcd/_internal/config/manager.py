@@ -14,7 +14,7 @@ from gocore_etcd._internal.config.change_handler import call_reporting
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import secret_keys
 from gocore_etcd._internal.config.settings import Form
-from gocore_etcd._internal.config.steps import InForce, ManagerSteps, Steps
+from gocore_etcd._internal.config.steps import Active, ManagerSteps, Steps
 from gocore_etcd._internal.config.variants import Variant, variants
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import string
@@ -124,9 +124,9 @@ class ManagerBase(ManagerSteps[T]):
         )
         is_complete = not self._form.required
         settings = self._form.settings(self._form.defaults) if is_complete else self._form.initial
-        in_force = InForce(self._form.defaults, settings, is_complete)
+        active = Active(self._form.defaults, settings, is_complete)
         lifetime.start_threads(_OP)
-        self._native = _native.ConfigManager(setup, in_force)
+        self._native = _native.ConfigManager(setup, active)
         # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
         self._lock = RLock()
         self._watching: Subscription | None = None
@@ -148,16 +148,16 @@ class ManagerBase(ManagerSteps[T]):
 
     @property
     def last_error(self) -> EtcdError | None:
-        """Why the settings in force may not be the newest, or None.
+        """Why the active settings may not be the newest, or None.
 
         Newer ones were refused, a source cannot be read, or a watched source has had no connection for some seconds.
-        It is also the exception of a change handler, until other settings are in force.
+        It is also the exception of a change handler, until other settings are active.
         """
         error: EtcdError | None = self._native.last_error()
         return error
 
     def age(self) -> float | None:
-        """Return for how many seconds there may have been newer settings than those in force.
+        """Return for how many seconds there may have been newer settings than the active ones.
 
         It is 0 while all sources are watched and can be read, and None before the base was read.
         """
@@ -168,7 +168,7 @@ class ManagerBase(ManagerSteps[T]):
         """Call ``handler(old, new)`` whenever other settings come into force, no matter who has read or written them.
 
         The blocking API calls it on a daemon thread, asyncio in the running loop, where it may be ``async def``. The
-        calls come one at a time and in order. If a handler raises, the settings stay in force and other handlers are
+        calls come one at a time and in order. If a handler raises, the settings stay active and other handlers are
         still called; the log, :meth:`on_error` and :attr:`last_error` report it. A slow handler gets several changes as
         one. If the settings have required fields, the first ones are both ``old`` and ``new``.
         """
@@ -180,7 +180,7 @@ class ManagerBase(ManagerSteps[T]):
         """Call ``handler(error)`` for each problem that occurs while the sources are watched.
 
         A problem is a source that cannot be read, settings that were refused, or an exception in a change handler. The
-        settings in force stay. The handler is called like those of :meth:`on_change`, but not for errors that
+        settings active stay. The handler is called like those of :meth:`on_change`, but not for errors that
         :meth:`read` and :meth:`write` raise.
         """
         return self._subscribe("config.on_error", _native.config_problems, handler, _exception)
@@ -260,7 +260,7 @@ class ManagerBase(ManagerSteps[T]):
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 
 
-def _settings(change: tuple[InForce[T], InForce[T]]) -> tuple[T, T]:
+def _settings(change: tuple[Active[T], Active[T]]) -> tuple[T, T]:
     old, new = change
     return (old if old.is_complete else new).settings, new.settings
 

@@ -19,7 +19,7 @@ from pathlib import PurePath
 from typing import Annotated, Any, Final, Literal, TypeAlias, Union
 
 from gocore_etcd._internal.config.notation import parsed
-from gocore_etcd._internal.config.written import Part, Plain
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar
 from gocore_etcd._internal.shared.log import emit
 
 Kinds: TypeAlias = list[Any]
@@ -38,11 +38,11 @@ def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
     kinds = list(_members(kinds))
     if isinstance(value, list):
         return [fitted(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
-    if isinstance(value, Plain) and _is_decimal(kinds, value.value):
+    if isinstance(value, RawScalar) and _is_decimal(kinds, value.value):
         # pydantic would convert the float, which has lost digits.
         exact = parsed(Decimal, value.text)
         return value if exact is None else exact
-    if not isinstance(value, Part):
+    if not isinstance(value, RawMap):
         return value
     entries: dict[str, Any] = {}
     if fields := _fields(kinds):
@@ -57,7 +57,7 @@ def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
         below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
         for key, entry in joined(value, Shape.of(below), path):
             entries[key] = fitted(below, entry, join(path, key))
-    return Part(entries, value.from_dots, value.is_cleared)
+    return RawMap(entries, value.from_dots, value.is_cleared)
 
 
 def _item_kinds(kinds: Kinds, index: int) -> Kinds:
@@ -89,7 +89,7 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
             continue
         value, above = entries.pop(name), entries
         for key in path[:-1]:
-            above = above.setdefault(key, Part({}, from_dots=False, is_cleared=False))
+            above = above.setdefault(key, RawMap({}, from_dots=False, is_cleared=False))
             if not isinstance(above, dict):
                 break
         else:
@@ -116,13 +116,13 @@ class Shape:
     def has(self, key: str, value: Any) -> bool:
         """Whether an entry is one of the fields."""
         name = fold(key)
-        return name in (self.maps if isinstance(value, Part) else self.names)
+        return name in (self.maps if isinstance(value, RawMap) else self.names)
 
     def fits(self, value: Any) -> bool:
         """Whether a value is a map with one of the fields, or contains only such maps."""
-        return isinstance(value, Part) and (any(self.has(*entry) for entry in value.items()) or self.is_below(value))
+        return isinstance(value, RawMap) and (any(self.has(*entry) for entry in value.items()) or self.is_below(value))
 
-    def is_below(self, value: Part) -> bool:
+    def is_below(self, value: RawMap) -> bool:
         """Whether a map is only a segment of dotted names: it has none of the fields, but all maps in it fit."""
         return (
             bool(value) and not any(self.has(*entry) for entry in value.items()) and all(map(self.fits, value.values()))
@@ -135,7 +135,7 @@ def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[s
     Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
     """
     for key, value in entries.items():
-        if not shape.names or not isinstance(value, Part) or not value.from_dots:
+        if not shape.names or not isinstance(value, RawMap) or not value.from_dots:
             yield key, value
         elif shape.is_below(value):
             yield from joined({f"{key}.{name}": below for name, below in value.items()}, shape, path)

@@ -14,7 +14,7 @@ from typing import Any, Final
 from gocore_etcd._internal.config.names import fitted, fold
 from gocore_etcd._internal.config.notation import parsed
 from gocore_etcd._internal.config.plain import dumped, key_of
-from gocore_etcd._internal.config.written import Part, Plain, Variable, bare
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, bare
 from gocore_etcd._native import Document
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
@@ -64,12 +64,12 @@ def add_excluded(written: Any, like: Any) -> None:
         for item in written if models else ():
             values = _plain(item)
             add_excluded(item, next((model for known, model in models if known == values), None))
-    elif isinstance(written, Part) and isinstance(like, Mapping):
+    elif isinstance(written, RawMap) and isinstance(like, Mapping):
         for key, entry in like.items():
             add_excluded(written.get(key), entry)
     elif dataclasses.is_dataclass(like):
         add_excluded(written, {field.name: getattr(like, field.name, None) for field in dataclasses.fields(like)})
-    elif isinstance(written, Part):
+    elif isinstance(written, RawMap):
         for name, info in getattr(type(like), "model_fields", {}).items():
             key = key_of(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
@@ -79,7 +79,7 @@ def add_excluded(written: Any, like: Any) -> None:
 
 
 def _plain(written: Any) -> Any:
-    if isinstance(written, Part):
+    if isinstance(written, RawMap):
         return None if written.is_cleared else {key: _plain(value) for key, value in written.items()}
     if isinstance(written, list):
         return list(map(_plain, written))
@@ -93,11 +93,11 @@ def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> boo
         problem, place = "literal_error", (*place, detail["ctx"]["discriminator"].strip("'"))
     above, key, path = _find(values, place)
     value = above[key] if path else None
-    if isinstance(value, Part) and value.is_cleared:
+    if isinstance(value, RawMap) and value.is_cleared:
         # The field must not be None, so the value of the lower layers stays.
         value.is_cleared = False
         return True
-    if isinstance(value, Part) and value.from_dots and problem.endswith("_type"):
+    if isinstance(value, RawMap) and value.from_dots and problem.endswith("_type"):
         del above[key]
         for name, entry in value.items():
             above[f"{key}.{name}"] = entry
@@ -109,7 +109,7 @@ def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> boo
     if isinstance(value, Variable) and problem in _NEEDS_COLLECTION:
         above[key] = value.parsed
         return True
-    if isinstance(value, Plain) and value.value is not None and problem.startswith(_NEEDS_STRING):
+    if isinstance(value, RawScalar) and value.value is not None and problem.startswith(_NEEDS_STRING):
         above[key] = value.text
         return True
     return False

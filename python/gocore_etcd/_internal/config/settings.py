@@ -11,7 +11,7 @@ from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_f
 from gocore_etcd._internal.config.plain import dumped, parts, public
 from gocore_etcd._internal.config.pydantic_model import add_excluded, validated
 from gocore_etcd._internal.config.typed import Annotation
-from gocore_etcd._internal.config.written import unwrapped
+from gocore_etcd._internal.config.raw_value import unwrapped
 from gocore_etcd._native import Document
 
 if TYPE_CHECKING:
@@ -105,10 +105,10 @@ class Form(Generic[T]):
 
     def settings(self, document: Document, like: T | None = None) -> T:
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
-        written = document._written()  # noqa: SLF001 - for this package
+        raw = document._raw()  # noqa: SLF001 - for this package
         if self.is_typed:
-            add_excluded(written, self.like if like is None else like)
-        settings: T = self._read(written)
+            add_excluded(raw, self.like if like is None else like)
+        settings: T = self._read(raw)
         return settings
 
     def check(self, argument: str, settings: object) -> None:

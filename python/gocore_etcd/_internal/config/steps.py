@@ -18,7 +18,7 @@ from gocore_etcd._time import DEFAULT_TIMEOUT, Remaining, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.config.plain import Settings
-    from gocore_etcd._native import ConfigCandidate, ConfigGiven
+    from gocore_etcd._native import ConfigCandidate, ConfigSnapshot
     from gocore_etcd._time import Timeout
 
 T = TypeVar("T", bound="Settings")
@@ -31,7 +31,7 @@ UNLIMITED: Final = Remaining(DEFAULT_TIMEOUT)
 
 
 @dataclass(slots=True)
-class InForce(Generic[T]):
+class Active(Generic[T]):
     """Accepted settings and their document."""
 
     document: Document
@@ -45,7 +45,7 @@ class InForce(Generic[T]):
 
 
 class ManagerSteps(Generic[T]):
-    """The settings in force, and the steps that replace them."""
+    """The active settings, and the steps that replace them."""
 
     _name: str
     _native: _native.ConfigManager
@@ -53,7 +53,7 @@ class ManagerSteps(Generic[T]):
     _validate: Callable[[T], object] | None
 
     def get(self) -> T:
-        """Return the settings in force: the last accepted ones, or the defaults. Never waits.
+        """Return the active settings: the last accepted ones, or the defaults. Never waits.
 
         All callers get the same object. To write other settings, change a copy (``dataclasses.replace``,
         ``copy.deepcopy``).
@@ -64,11 +64,11 @@ class ManagerSteps(Generic[T]):
             WrongContextError: the class of the settings has required fields, and no settings were accepted yet.
 
         """
-        in_force = self._in_force()
-        if not in_force.is_complete:
+        active = self._active()
+        if not active.is_complete:
             why = "the settings have required fields, and none were read yet: call read() or start_watch() first"
             raise WrongContextError(f"config.get: wrong context: {why}", op="config.get", key=self._name)
-        return in_force.settings
+        return active.settings
 
     def _read_steps(self, timeout: Timeout) -> Steps[T]:
         yield from self._read(Remaining(request_timeout_ns("config.read", timeout)))
@@ -80,7 +80,7 @@ class ManagerSteps(Generic[T]):
         yield from self._accept_or_refuse(candidate, left)
 
     def _write_steps(self, settings: T, timeout: Timeout) -> Steps[None]:
-        yield from self._store(settings, Remaining(request_timeout_ns("config.write", timeout)), self._native.given())
+        yield from self._store(settings, Remaining(request_timeout_ns("config.write", timeout)), self._native.snapshot())
 
     def _update_steps(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
         if not callable(change) or is_async(change):
@@ -88,11 +88,11 @@ class ManagerSteps(Generic[T]):
         left = Remaining(request_timeout_ns("config.update", timeout))
         while True:
             yield from self._read(left)
-            given = self._native.given()
-            settings = copy.deepcopy(given.value.settings)
+            snapshot = self._native.snapshot()
+            settings = copy.deepcopy(snapshot.value.settings)
             changed = change(settings)
             with suppress(ConflictError):
-                yield from self._store(settings if changed is None else changed, left, given, is_strict=True)
+                yield from self._store(settings if changed is None else changed, left, snapshot, is_strict=True)
                 return self.get()
             # A conflict means that another client has made progress, so this loop terminates.
 
@@ -100,20 +100,20 @@ class ManagerSteps(Generic[T]):
         self,
         settings: T,
         left: Remaining,
-        given: ConfigGiven,
+        snapshot: ConfigSnapshot,
         *,
         is_strict: bool = False,
     ) -> Steps[None]:
         op, native = "config.write", self._native
         self._form.check("settings", settings)
         written = Document(settings)
-        # `settings` may be the object in force, changed in place. Restore that, in case the new settings are refused.
+        # `settings` may be the active object, changed in place. Restore that, in case the new settings are refused.
         self._restore()
-        for path in given.value.overriding_lists:
-            if written.get(path) != given.value.document.get(path):
+        for path in snapshot.value.overriding_lists:
+            if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
-        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, given, is_strict), same)
-        # If another layer overrides a written value, the settings to be stored differ from those to be in force: check
+        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), same)
+        # If another layer overrides a written value, the settings to be stored differ from the merged ones: check
         # both.
         yield from self._accept_or_refuse(candidate, left, None if written == candidate.document else written, settings)
         self._form.like = settings
@@ -125,15 +125,15 @@ class ManagerSteps(Generic[T]):
         written: Document | None = None,
         like: T | None = None,
     ) -> Steps[None]:
-        """Put the candidate in force, or refuse it and raise the reason."""
+        """Activate the candidate, or refuse it and raise the reason."""
         try:
             if written is not None:
                 self._validated(written, like)
             accepted = self._validated(candidate.document, like)
             if like is not None:
-                in_force = self._in_force()
-                before = self._form.defaults if in_force.merged is None else in_force.merged
-                self._form.check_written(like, in_force.settings, before, candidate.document)
+                active = self._active()
+                before = self._form.defaults if active.merged is None else active.merged
+                self._form.check_written(like, active.settings, before, candidate.document)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
@@ -155,21 +155,21 @@ class ManagerSteps(Generic[T]):
             # Their tracebacks refer to this frame, see `call.result`.
             del cause, refusal
 
-    def _validated(self, document: Document, like: T | None) -> InForce[T]:
+    def _validated(self, document: Document, like: T | None) -> Active[T]:
         settings = self._form.settings(document, like)
         if self._validate is not None and decision(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
         converted = Document(settings)
-        return InForce(
+        return Active(
             converted, settings, overriding_lists=self._form.overriding_lists(document, converted), merged=document
         )
 
-    def _in_force(self) -> InForce[T]:
-        in_force: InForce[T] = self._native.get()
-        return in_force
+    def _active(self) -> Active[T]:
+        active: Active[T] = self._native.get()
+        return active
 
     def _restore(self) -> None:
-        """Undo changes that the program has made to the settings object in force."""
-        in_force = self._in_force()
-        if in_force.is_complete:
-            in_force.settings = self._form.settings(in_force.document, in_force.settings)
+        """Undo changes that the program has made to the active settings object."""
+        active = self._active()
+        if active.is_complete:
+            active.settings = self._form.settings(active.document, active.settings)

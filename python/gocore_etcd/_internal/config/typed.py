@@ -19,7 +19,7 @@ from typing import Any, Final, Literal, Optional, TypeAlias, Union
 from gocore_etcd._internal.config.names import Shape, fold, join, joined
 from gocore_etcd._internal.config.notation import NOTATIONS, parsed
 from gocore_etcd._internal.config.pydantic_model import validated
-from gocore_etcd._internal.config.written import Part, Plain, bare, collection, unwrapped
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, bare, collection, unwrapped
 from gocore_etcd._native import config_scalar
 
 Read: TypeAlias = Callable[[Any, str], Any]
@@ -96,7 +96,7 @@ def _scalar(annotation: Annotation) -> Read:
     kind = annotation.kind.__name__
 
     def read(value: Any, path: str) -> Any:
-        if kind == "str" and isinstance(value, Plain) and value.value is not None:
+        if kind == "str" and isinstance(value, RawScalar) and value.value is not None:
             return value.text
         made = None if isinstance(value, dict | list) else config_scalar(bare(value), kind)
         if made is None:
@@ -121,7 +121,7 @@ def _choice(choices: list[Any], value: Any, path: str) -> Any:
     for choice in choices:
         if type(choice) is type(found) and choice == found:
             return choice
-    text = value.text if isinstance(value, Plain) else ""
+    text = value.text if isinstance(value, RawScalar) else ""
     if not text and not isinstance(value, dict | list):
         text = config_scalar(found, "str") or ""
     for choice in choices if text and found is not None else ():
@@ -152,7 +152,7 @@ def _path(annotation: Annotation) -> Read:
 
 def _notation(annotation: Annotation) -> Read:
     def read(value: Any, path: str) -> Any:
-        found = value.text if isinstance(value, Plain) else bare(value)
+        found = value.text if isinstance(value, RawScalar) else bare(value)
         made = parsed(annotation.kind, str(found)) if type(found) in {str, int, float} else None
         if made is None:
             raise TypeMismatchError(path, NOTATIONS[annotation.kind][1], value)
@@ -166,7 +166,7 @@ def _union(annotation: Annotation) -> Read:
     is_optional = type(None) in annotation.args
 
     def read(value: Any, path: str) -> Any:
-        if is_optional and isinstance(value, Part) and value.is_cleared:
+        if is_optional and isinstance(value, RawMap) and value.is_cleared:
             return None
         # Try the value's own type first: for `int | str`, the string "1" stays a string.
         found = type(bare(value))
@@ -219,7 +219,7 @@ def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iter
     """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
         name = join(above, key)
-        is_divided = isinstance(entry, Part) and entry.from_dots
+        is_divided = isinstance(entry, RawMap) and entry.from_dots
         try:
             read = each(entry, join(path, name))
         except TypeMismatchError:

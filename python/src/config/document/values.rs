@@ -1,7 +1,7 @@
 //! Converts the values of a document from and to Python objects.
 
 use gocore_etcd_core::bridge::invalid;
-use gocore_etcd_core::config::engine::{Written, WrittenMap};
+use gocore_etcd_core::config::engine::{RawMap, RawValue};
 use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
@@ -18,13 +18,13 @@ const OP: &str = "config.document";
 const MAX_DEPTH: usize = 100;
 
 /// The position of a value in the document, for error messages.
-enum Place<'a> {
+enum Position<'a> {
     Root,
-    Key(&'a Place<'a>, &'a str),
-    Item(&'a Place<'a>, usize),
+    Key(&'a Position<'a>, &'a str),
+    Item(&'a Position<'a>, usize),
 }
 
-impl Place<'_> {
+impl Position<'_> {
     fn path(&self) -> String {
         match self {
             Self::Root => "document".to_owned(),
@@ -60,13 +60,13 @@ pub(super) fn root(values: &Bound<'_, PyAny>) -> PyResult<Map> {
 
 /// Converts a value that is the whole document.
 pub(super) fn plain_value(object: &Bound<'_, PyAny>) -> PyResult<Value> {
-    value(object, &Place::Root, 0)
+    value(object, &Position::Root, 0)
 }
 
-fn value(object: &Bound<'_, PyAny>, place: &Place<'_>, depth: usize) -> PyResult<Value> {
+fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
     let py = object.py();
     if depth > MAX_DEPTH {
-        return Err(place.top().refused(py, "is nested too deeply, or contains itself"));
+        return Err(position.top().refused(py, "is nested too deeply, or contains itself"));
     }
     if object.is_none() {
         return Ok(Value::Null);
@@ -77,48 +77,49 @@ fn value(object: &Bound<'_, PyAny>, place: &Place<'_>, depth: usize) -> PyResult
     }
     if object.is_instance_of::<PyInt>() {
         let whole = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
-        return whole.map_err(|_| place.refused(py, "is too large: integers have 64 bits"));
+        return whole.map_err(|_| position.refused(py, "is too large: integers have 64 bits"));
     }
     if let Ok(number) = object.cast::<PyFloat>() {
         return Ok(number.value().into());
     }
     if let Ok(text) = object.cast::<PyString>() {
-        return Ok(text.to_str().map_err(|_| place.refused(py, "is not UTF-8: it has surrogates"))?.into());
+        return Ok(text.to_str().map_err(|_| position.refused(py, "is not UTF-8: it has surrogates"))?.into());
     }
     // Copy the items first, so that another thread cannot change the list during the conversion.
     if object.is_instance_of::<PyList>() || object.is_instance_of::<PyTuple>() {
         let items = object.try_iter()?.collect::<PyResult<Vec<_>>>()?;
-        let items = items.iter().enumerate().map(|(index, item)| value(item, &Place::Item(place, index), depth + 1));
+        let items =
+            items.iter().enumerate().map(|(index, item)| value(item, &Position::Item(position, index), depth + 1));
         return Ok(Value::List(items.collect::<PyResult<_>>()?));
     }
     if let Ok(entries) = object.cast::<PyMapping>() {
-        return map(&entries.items()?, place, depth + 1);
+        return map(&entries.items()?, position, depth + 1);
     }
-    value(&plain(object, place)?, place, depth + 1)
+    value(&plain(object, position)?, position, depth + 1)
 }
 
-fn map(entries: &Bound<'_, PyList>, place: &Place<'_>, depth: usize) -> PyResult<Value> {
+fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
     let mut map = Map::new();
     for entry in entries {
         let (key, entry): (Bound<'_, PyAny>, Bound<'_, PyAny>) = entry.extract()?;
         let Ok(key) = key.cast::<PyString>() else {
-            let (whose, kind) = (place.path(), key.get_type().name()?);
+            let (whose, kind) = (position.path(), key.get_type().name()?);
             return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
         };
-        let key = key.to_str().map_err(|_| place.refused(entry.py(), "has a key that is not UTF-8"))?;
-        map.insert(key.to_owned(), value(&entry, &Place::Key(place, key), depth)?);
+        let key = key.to_str().map_err(|_| position.refused(entry.py(), "has a key that is not UTF-8"))?;
+        map.insert(key.to_owned(), value(&entry, &Position::Key(position, key), depth)?);
     }
     Ok(Value::Map(map))
 }
 
 /// Converts other objects, such as dataclasses, with the Python function `gocore_etcd._internal.config.plain.plain`.
-fn plain<'py>(object: &Bound<'py, PyAny>, place: &Place<'_>) -> PyResult<Bound<'py, PyAny>> {
-    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+fn plain<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
+    static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let py = object.py();
-    let plain = PLAIN.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
+    let plain = RAW_SCALAR.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
         Ok(py.import("gocore_etcd._internal.config.plain")?.getattr("plain")?.unbind())
     });
-    plain?.bind(py).call1((object, place.path()))
+    plain?.bind(py).call1((object, position.path()))
 }
 
 /// Converts a map to a dict.
@@ -148,38 +149,38 @@ pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
 }
 
 /// Converts a value to a plain object, or to one that also records how it was written.
-fn written(py: Python<'_>, value: &Written) -> PyResult<Py<PyAny>> {
-    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+fn raw(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
+    static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     match value {
-        Written::Scalar { value, text: None } => object(py, value),
-        Written::Scalar { value, text: Some(text) } => {
-            class(py, &PLAIN, "Plain")?.call1((object(py, value)?, text))?.into_py_any(py)
+        RawValue::Scalar { value, text: None } => object(py, value),
+        RawValue::Scalar { value, text: Some(text) } => {
+            class(py, &RAW_SCALAR, "RawScalar")?.call1((object(py, value)?, text))?.into_py_any(py)
         }
-        Written::List(items) => {
-            let items = items.iter().map(|item| written(py, item)).collect::<PyResult<Vec<_>>>()?;
+        RawValue::List(items) => {
+            let items = items.iter().map(|item| raw(py, item)).collect::<PyResult<Vec<_>>>()?;
             PyList::new(py, items)?.into_py_any(py)
         }
-        Written::Map(map) => written_map(py, map),
-        Written::Variable { text, parsed } => {
-            class(py, &VARIABLE, "Variable")?.call1((text, written(py, parsed)?))?.into_py_any(py)
+        RawValue::Map(map) => raw_map(py, map),
+        RawValue::Variable { text, parsed } => {
+            class(py, &VARIABLE, "Variable")?.call1((text, raw(py, parsed)?))?.into_py_any(py)
         }
     }
 }
 
-pub(super) fn written_map(py: Python<'_>, map: &WrittenMap) -> PyResult<Py<PyAny>> {
-    static PART: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+pub(super) fn raw_map(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
+    static RAW_MAP: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let entries = PyDict::new(py);
     for (key, value) in &map.entries {
-        entries.set_item(key, written(py, value)?)?;
+        entries.set_item(key, raw(py, value)?)?;
     }
-    class(py, &PART, "Part")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
+    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
 }
 
-/// Returns the class `name` of `gocore_etcd._internal.config.written`, cached in `class`.
+/// Returns the class `name` of `gocore_etcd._internal.config.raw`, cached in `class`.
 fn class<'py>(py: Python<'py>, class: &PyOnceLock<Py<PyAny>>, name: &str) -> PyResult<Bound<'py, PyAny>> {
     let found = class.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
-        Ok(py.import("gocore_etcd._internal.config.written")?.getattr(name)?.unbind())
+        Ok(py.import("gocore_etcd._internal.config.raw_value")?.getattr(name)?.unbind())
     });
     Ok(found?.bind(py).clone())
 }

@@ -8,7 +8,7 @@ use gocore_etcd_core::{ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use super::{ConfigGiven, ConfigManager, Shared, Value};
+use super::{ConfigManager, ConfigSnapshot, Shared, Value};
 use crate::config::document::Document;
 use crate::shared::call::{Call, enter};
 use crate::shared::error::exception;
@@ -57,7 +57,7 @@ impl ConfigCandidate {
         })
     }
 
-    /// Refuses the configuration; the one in force stays. Returns the exception for the caller of `config_read` or
+    /// Refuses the configuration; the active one stays. Returns the exception for the caller of `config_read` or
     /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
     fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
         let op = "config.refuse";
@@ -100,8 +100,8 @@ pub(crate) fn config_read(
     })
 }
 
-/// Starts computing the configuration that would be in force if `document` were stored; the result is a
-/// `ConfigCandidate`. `document` was made from `given`. If `is_strict`, it is a conflict if another client has stored
+/// Starts computing the configuration that would be active if `document` were stored; the result is a
+/// `ConfigCandidate`. `document` was made from `snapshot`. If `is_strict`, it is a conflict if another client has stored
 /// the same new value.
 #[pyfunction]
 pub(crate) fn config_write(
@@ -109,16 +109,16 @@ pub(crate) fn config_write(
     manager: &ConfigManager,
     timeout_ns: Option<i64>,
     document: &Document,
-    given: &ConfigGiven,
+    snapshot: &ConfigSnapshot,
     is_strict: bool,
 ) -> PyResult<Operation> {
     let op = "config.write";
     let call = Call::read(op, timeout_ns);
-    let (document, given) = (document.0.clone(), given.0.clone());
+    let (document, snapshot) = (document.0.clone(), snapshot.0.clone());
     enter(py, op, || {
         let shared = manager.0.get(op)?.clone();
         let engine = shared.engine.clone();
-        let write = async move { engine.write_to(&given, document, is_strict).await };
+        let write = async move { engine.write_to(&snapshot, document, is_strict).await };
         let runtime = shared.runtime.clone();
         Ok(Operation::prepare(&runtime, call, write, |py, candidate| {
             ConfigCandidate::object(py, candidate, shared, false)
@@ -126,7 +126,7 @@ pub(crate) fn config_write(
     })
 }
 
-/// Starts putting a candidate in force; the result is None. A candidate from `config_write` is stored first. `document`
+/// Starts activating a candidate; the result is None. A candidate from `config_write` is stored first. `document`
 /// is `value` converted back to a document.
 #[pyfunction]
 pub(crate) fn config_accept(

@@ -35,7 +35,7 @@ pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult
     })
 }
 
-/// The changes of the configuration in force. It yields (old, new) and ends with a reset.
+/// The changes of the active configuration. It yields (old, new) and ends with a reset.
 #[pyfunction]
 pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_change";

@@ -14,7 +14,7 @@ use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
 /// The timeout of an operation. Without faults, each takes only a few requests.
-const SOON: Duration = Duration::from_millis(100);
+const MAX_DELAY: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.
 pub(super) async fn run(world: World) {
@@ -34,30 +34,30 @@ pub(super) async fn run(world: World) {
     trace!("alice owns x, bob and carol wait, and bob gives up");
     let owned = Arc::new(lock(alice, "x").await);
     exclusion.owns("alice", &owned);
-    let second = tokio::spawn(timeout(SOON, wait(bob, "x")));
-    sleep(SOON / 4).await;
+    let second = tokio::spawn(timeout(MAX_DELAY, wait(bob, "x")));
+    sleep(MAX_DELAY / 4).await;
     let third = tokio::spawn(wait(carol, "x"));
     second.await.expect("no panic").expect_err("alice owns it");
-    sleep(SOON).await;
+    sleep(MAX_DELAY).await;
     if third.is_finished() {
         violated("carol owns x, because bob, who was before her, has given up".to_owned());
     }
     trace!("alice releases it");
     let since = Instant::now();
     if random::happens(0.5) {
-        within(SOON, "unlock", owned.unlock()).await.expect("etcd is healthy");
+        within(MAX_DELAY, "unlock", owned.unlock()).await.expect("etcd is healthy");
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
     exclusion.owns("carol", &owned);
-    if since.elapsed() > SOON {
+    if since.elapsed() > MAX_DELAY {
         violated(format!("carol waits for {:.1?} after the release", since.elapsed()));
     }
 
     trace!("bob takes over from alice while he enters the queue");
     for _ in 0..10 {
         let owned = lock(alice, "w").await;
-        let next = tokio::spawn(timeout(2 * SOON, wait(bob, "w")));
+        let next = tokio::spawn(timeout(2 * MAX_DELAY, wait(bob, "w")));
         sleep(random::millis(1..8)).await;
         drop(owned);
         if next.await.expect("no panic").is_err() {
@@ -66,7 +66,7 @@ pub(super) async fn run(world: World) {
     }
 
     trace!("an operator deletes the key of carol");
-    sleep(SOON).await;
+    sleep(MAX_DELAY).await;
     let since = Instant::now();
     exclusion.forget(&*owned);
     delete_as_operator(&world, &owned);
@@ -75,9 +75,9 @@ pub(super) async fn run(world: World) {
         violated(format!("carol writes as the owner, although she has lost the lock: {put:?}"));
     }
     let other = Arc::new(lock(alice, "z").await);
-    sleep(SOON).await;
+    sleep(MAX_DELAY).await;
     delete_as_operator(&world, &other);
-    if timeout(2 * SOON, other.lost()).await.is_err() {
+    if timeout(2 * MAX_DELAY, other.lost()).await.is_err() {
         violated("the key of a lock was deleted by an operator, and its owner does not know".to_owned());
     }
     trace!("it took {:.1?}", since.elapsed());
@@ -87,13 +87,13 @@ pub(super) async fn run(world: World) {
         violated(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
     }
     for (client, _) in &clients {
-        within(SOON, "close", client.close()).await.expect("etcd is healthy");
+        within(MAX_DELAY, "close", client.close()).await.expect("etcd is healthy");
     }
     leftovers::assert_none(&world);
 }
 
 async fn lock(client: &Client, key: &str) -> Lock {
-    within(SOON, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
+    within(MAX_DELAY, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
 }
 
 fn wait(client: &Client, key: &'static str) -> impl Future<Output = Lock> + Send + 'static {

@@ -243,11 +243,11 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
 
     /* A refused call has freed user_data when it returns. That includes refused names. */
     REFUSED("key", ACQUIRE(client, NULL, 0, NULL));
-    not_begun(&answer);
+    not_started(&answer);
     REFUSED("key", ACQUIRE(client, " / ", 0, NULL));
-    not_begun(&answer);
+    not_started(&answer);
     REFUSED("subscription", gocore_etcd_kv_watch(client, "k", 1, NULL, on_update, &answer, on_free, NULL, &err));
-    not_begun(&answer);
+    not_started(&answer);
 
     /* Closing the client ends the call, and no other begins. */
     EXPECT(OK, ACQUIRE(own, "cb/a", 0, NULL));
@@ -255,7 +255,7 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
     CHECK(answer.freed == 1);
     result_of(&answer, GOCORE_ETCD_STATUS_CLOSED);
     EXPECT(CLOSED, ACQUIRE(own, "cb/a", 0, NULL));
-    not_begun(&answer);
+    not_started(&answer);
     gocore_etcd_client_free(own);
     gocore_etcd_lock_free(lock);
 }

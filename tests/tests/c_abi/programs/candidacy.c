@@ -106,7 +106,7 @@ static void slow(gocore_etcd_client *client)
     CHECK(!gocore_etcd_candidacy_is_leader(candidacy));
     result_of(&two, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_candidacy_cancel_wait(candidacy, 0, &err));
-    not_begun(&one);
+    not_started(&one);
     gocore_etcd_candidacy_free(candidacy);
 }
 

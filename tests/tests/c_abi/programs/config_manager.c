@@ -64,7 +64,7 @@ static void free_manager(gocore_etcd_config_manager *manager)
     until_freed(&validated);
 }
 
-static void in_force(gocore_etcd_config_manager *manager, const char *expected)
+static void check_active(gocore_etcd_config_manager *manager, const char *expected)
 {
     char *json = gocore_etcd_config_manager_get(manager);
     if (strcmp(json, expected) != 0) {
@@ -90,7 +90,7 @@ static void read_and_written(void)
     gocore_etcd_config_source *file = open_file(directory, "app");
     gocore_etcd_config_manager *manager = manage(&settings);
 
-    in_force(manager, "{\"host\":\"a\",\"port\":80}");
+    check_active(manager, "{\"host\":\"a\",\"port\":80}");
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     holds(file, "{\"host\":\"a\",\"port\":80}");
     CHECK(validated.called == 1 && validated_here());
@@ -103,7 +103,7 @@ static void read_and_written(void)
     write_file(directory, "app", "port: 0\n");
     EXPECT(MALFORMED, gocore_etcd_config_manager_read(manager, 0, &err));
     CHECK(has_error(manager, "port must not be 0"));
-    in_force(manager, "{\"host\":\"b\",\"port\":81}");
+    check_active(manager, "{\"host\":\"b\",\"port\":81}");
     gocore_etcd_config_source_free(file);
     free_manager(manager);
     remove_directory(directory, "app");
@@ -145,16 +145,16 @@ static void updated(void)
     manager = manage(&settings);
     CHECK(gocore_etcd_config_manager_age(manager) == -1);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
-    in_force(manager, "{\"host\":\"c\",\"port\":83}");
+    check_active(manager, "{\"host\":\"c\",\"port\":83}");
     CHECK(gocore_etcd_config_manager_age(manager) >= 0);
     free_manager(manager);
 
     settings = settings_of(directory);
     manager = manage(&settings);
     EXPECT(OK, gocore_etcd_config_manager_update(manager, add_one, &once, 0, &err));
-    in_force(manager, "{\"host\":\"a\",\"port\":91}");
+    check_active(manager, "{\"host\":\"a\",\"port\":91}");
     EXPECT(OK, gocore_etcd_config_manager_update(manager, sets_nothing, NULL, 0, &err));
-    in_force(manager, "{\"host\":\"a\",\"port\":91}");
+    check_active(manager, "{\"host\":\"a\",\"port\":91}");
     free_manager(manager);
     gocore_etcd_config_source_free(file);
     remove_directory(directory, "app");
@@ -194,7 +194,7 @@ static void watched(gocore_etcd_client *client)
     gocore_etcd_config_manager_reset(manager);
     until_freed(&changed);
     CHECK(until_freed(&failed) == 1);
-    in_force(manager, "{\"host\":\"a\",\"port\":80}");
+    check_active(manager, "{\"host\":\"a\",\"port\":80}");
     gocore_etcd_subscription_free(changes);
     gocore_etcd_subscription_free(errors);
     free_manager(manager);
@@ -222,14 +222,14 @@ static void without_blocking(void)
     CHECK(validated.called == 1 && !validated_here());
     EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":81}"));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
-    in_force(manager, "{\"host\":\"a\",\"port\":81}");
+    check_active(manager, "{\"host\":\"a\",\"port\":81}");
     EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":0}"));
     result_of(&done, GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     REFUSED("json", WRITE("{"));
-    not_begun(&done);
+    not_started(&done);
     EXPECT(OK, gocore_etcd_config_manager_update_async(manager, adds_one, 0, on_done, &done, on_free, &err));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
-    in_force(manager, "{\"host\":\"a\",\"port\":82}");
+    check_active(manager, "{\"host\":\"a\",\"port\":82}");
 
     /* The manager is freed while a call is in flight. The call still succeeds and uses the validator. */
     EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, 0, on_done, &done, on_free, &err));

@@ -113,7 +113,7 @@ static void without_blocking(gocore_etcd_client *client)
     EXPECT(OK, SAVE("{\"a\":1}"));
     revision = result_of(&record, GOCORE_ETCD_STATUS_OK).number;
     REFUSED("json", SAVE("{\"a\":}"));
-    not_begun(&record);
+    not_started(&record);
     /* The source may be freed while a call is in flight. */
     EXPECT(OK, gocore_etcd_config_source_load_async(source, 0, on_loaded, &record, on_free, &err));
     gocore_etcd_config_source_free(source);

@@ -201,8 +201,8 @@ static void configuring(etcd::Client &client)
               CHECK(manager.has_value() == !error);
           }) >= 3);
     CHECK(each_failing([&](etcd::Error &error) {
-              const auto in_force = manager->get(error);
-              CHECK(error ? in_force.empty() : in_force == json);
+              const auto active = manager->get(error);
+              CHECK(error ? active.empty() : active == json);
           }) == 1);
 }
 

@@ -145,7 +145,7 @@ static inline struct call result_of(struct record *record, gocore_etcd_status st
 }
 
 /* Checks that a call that was refused has freed user_data before it returned, and that no callback has run. */
-static inline void not_begun(struct record *record)
+static inline void not_started(struct record *record)
 {
     CHECK(record->freed == 1 && until_freed(record) == 0);
 }

@@ -148,13 +148,13 @@ static void without_blocking(gocore_etcd_client *client)
     gocore_etcd_registration *registration;
 
     REFUSED("id", gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
-    not_begun(&done);
+    not_started(&done);
     descriptor = described("async");
     EXPECT(OK, gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
     registration = result_of(&done, GOCORE_ETCD_STATUS_OK).made;
     update.address = " ";
     REFUSED("address", gocore_etcd_registration_update_async(registration, &update, 0, on_done, &done, on_free, &err));
-    not_begun(&done);
+    not_started(&done);
     EXPECT(OK, gocore_etcd_registration_pause_async(registration, 0, on_done, &done, on_free, &err));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_PAUSED);
@@ -189,7 +189,7 @@ static void checked(gocore_etcd_client *client)
     options.check_user_free = on_free;
     options.check_interval_ms = 3600000;
     REFUSED("client", gocore_etcd_registry_register(NULL, &descriptor, &options, 0, &registration, &err));
-    not_begun(&checks);
+    not_started(&checks);
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_REGISTERED);
     EXPECT(OK, gocore_etcd_registration_cancel_wait(registration, 0, &err));

@@ -157,17 +157,17 @@ fn many(count: usize, value: i64) -> Map {
 
 /// A change by another client between load and save, or none.
 #[derive(Clone, Debug)]
-enum Meanwhile {
+enum ConcurrentChange {
     Nothing,
     Put(String),
     Delete(usize),
 }
 
-fn any_meanwhile() -> impl Strategy<Value = Meanwhile> {
+fn any_concurrent_change() -> impl Strategy<Value = ConcurrentChange> {
     prop_oneof![
-        Just(Meanwhile::Nothing),
-        "[a-c/.]{0,2}|k[0-9]{1,3}".prop_map(Meanwhile::Put),
-        any::<usize>().prop_map(Meanwhile::Delete),
+        Just(ConcurrentChange::Nothing),
+        "[a-c/.]{0,2}|k[0-9]{1,3}".prop_map(ConcurrentChange::Put),
+        any::<usize>().prop_map(ConcurrentChange::Delete),
     ]
 }
 
@@ -185,17 +185,17 @@ proptest! {
     fn what_is_known_to_be_stored_is_replaced_by_the_document(
         old in any_leaves(),
         new in any_leaves(),
-        meanwhile in any_meanwhile(),
+        meanwhile in any_concurrent_change(),
     ) {
         let mut store = store(&old);
         let known = store.stored();
         let position = match meanwhile {
-            Meanwhile::Nothing => None,
-            Meanwhile::Put(path) => {
+            ConcurrentChange::Nothing => None,
+            ConcurrentChange::Put(path) => {
                 store.put(format!("{PREFIX}{path}").as_bytes(), "2");
                 Some(0)
             }
-            Meanwhile::Delete(index) => {
+            ConcurrentChange::Delete(index) => {
                 let position = index % known.leaves.len();
                 let name = known.leaves.keys().nth(position).unwrap();
                 store.delete(&[PREFIX.as_bytes(), name].concat());

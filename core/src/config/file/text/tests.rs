@@ -67,7 +67,7 @@ fn half_a_character_or_another_encoding_is_refused() {
 }
 
 fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
-    let Written::Map(mut wanted) = decode(bytes).unwrap().parse().unwrap().value else { panic!("a map") };
+    let RawValue::Map(mut wanted) = decode(bytes).unwrap().parse().unwrap().value else { panic!("a map") };
     wanted.apply(changes);
     super::edit(bytes, changes, &wanted)
 }

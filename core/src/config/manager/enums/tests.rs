@@ -69,12 +69,12 @@ fn serde_shows_which_maps_of_the_defaults_are_enums_and_by_what_their_variants_d
         flat: Flat { name: "a".to_owned(), store: disk() },
         external: External::Store(disk()),
     };
-    let defaults = (*Document::from_serialize(&all).unwrap().written()).clone();
+    let defaults = (*Document::from_serialize(&all).unwrap().raw()).clone();
     let found = Enums::of::<All>(defaults);
     let tagged: Vec<_> = found.tagged.iter().map(|(path, variant)| (path.join("."), &*variant.key)).collect();
     let expected = [("adjacent.a", "t"), ("adjacent.b", "t"), ("external.Store", "kind"), ("internal", "kind")];
     let expected = expected.iter().chain(&[("internal.first", "kind")]).map(|(path, key)| ((*path).to_owned(), *key));
     assert_eq!(tagged, expected.collect::<Vec<_>>());
     assert_eq!(found.untagged, [["untagged"]]);
-    assert_eq!(Enums::of::<Internal>((*Document::from_serialize(&disk()).unwrap().written()).clone()).tagged.len(), 1);
+    assert_eq!(Enums::of::<Internal>((*Document::from_serialize(&disk()).unwrap().raw()).clone()).tagged.len(), 1);
 }

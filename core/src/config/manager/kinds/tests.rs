@@ -5,7 +5,7 @@ const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null,
 
 fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
-    let mut document = (*Document::from_yaml(yaml).unwrap().written()).clone();
+    let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
     document.expect_strings_of(defaults.nested());
     if strict {
         convert(&mut document, defaults.nested());

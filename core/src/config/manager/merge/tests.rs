@@ -3,14 +3,14 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
+use crate::config::raw_value::Variant;
 use crate::config::value::Map;
-use crate::config::written::Variant;
 use crate::config::yaml;
 
 /// Parses a document from YAML, with how it was written.
-pub(in crate::config::manager) fn written(text: &str) -> WrittenMap {
+pub(in crate::config::manager) fn raw(text: &str) -> RawMap {
     match yaml::read(text).map(|parsed| parsed.value) {
-        Ok(Written::Map(map)) => map,
+        Ok(RawValue::Map(map)) => map,
         other => panic!("{text}: {other:?}"),
     }
 }
@@ -25,7 +25,7 @@ pub(in crate::config::manager) fn map(text: &str) -> Map {
 
 #[track_caller]
 fn merged(layers: &[&str], expected: &str) {
-    let layers: Vec<WrittenMap> = layers.iter().map(|layer| written(layer)).collect();
+    let layers: Vec<RawMap> = layers.iter().map(|layer| raw(layer)).collect();
     assert_eq!(merge(&layers).values(), map(expected));
 }
 
@@ -58,10 +58,10 @@ fn keys_with_dots_are_what_the_layers_below_have() {
 
 #[test]
 fn another_variant_does_not_have_the_values_of_the_default_one() {
-    let mut defaults = written("{store: {kind: disk, path: /data, size: 1}}");
+    let mut defaults = raw("{store: {kind: disk, path: /data, size: 1}}");
     defaults.mark(&["store".to_owned()], Variant::new("kind".to_owned(), vec!["disk".to_owned()]));
     let merged = |layers: &[&str]| {
-        let layers: Vec<_> = layers.iter().map(|layer| written(layer)).collect();
+        let layers: Vec<_> = layers.iter().map(|layer| raw(layer)).collect();
         merge([&defaults].into_iter().chain(&layers)).values()
     };
     assert_eq!(merged(&["{store: {size: 2}}"]), map("{store: {kind: disk, path: /data, size: 2}}"));
@@ -88,7 +88,7 @@ fn any_layer() -> impl Strategy<Value = BTreeMap<(usize, usize), (usize, i64)>> 
 proptest! {
     #[test]
     fn whatever_the_spelling_the_last_layer_wins(layers in prop::collection::vec(any_layer(), 1..5)) {
-        let documents: Vec<WrittenMap> = layers.iter().map(|layer| {
+        let documents: Vec<RawMap> = layers.iter().map(|layer| {
             let mut root = Map::new();
             for ((section, field), (spelling, value)) in layer {
                 // All keys of a section have the same spelling within a layer.
@@ -97,7 +97,7 @@ proptest! {
                     map.insert(SPELLINGS[*field][*spelling].to_owned(), (*value).into());
                 }
             }
-            WrittenMap::from(&root)
+            RawMap::from(&root)
         }).collect();
         let mut expected = BTreeMap::new();
         for layer in &layers {

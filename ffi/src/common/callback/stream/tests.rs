@@ -32,7 +32,7 @@ fn no_callback_begins_after_cancelling_has_returned() {
     loop {
         match events.try_recv() {
             Ok(event) => received.push(event),
-            Err(TryRecvError::Empty) => assert_eq!(queue.dispatch(1, Limit::After(Duration::from_secs(60))), 1),
+            Err(TryRecvError::Empty) => assert_eq!(queue.dispatch(1, Timeout::After(Duration::from_secs(60))), 1),
             // The subscription has ended and dropped its callback.
             Err(TryRecvError::Disconnected) => break,
         }
@@ -54,7 +54,7 @@ fn no_callback_begins_once_closing_has_started() {
     let (source, user) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
     subscribe("test", &background, source, user, call, drop).expect("a thread");
     for _ in 0..2 {
-        assert_eq!(queue.dispatch(1, Limit::After(Duration::from_secs(60))), 1);
+        assert_eq!(queue.dispatch(1, Timeout::After(Duration::from_secs(60))), 1);
     }
     assert_eq!([events.try_recv(), events.try_recv()], [Ok(Some(1)), Err(TryRecvError::Disconnected)]);
 }

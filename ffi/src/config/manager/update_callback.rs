@@ -15,12 +15,12 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 /// The application's change function, with its `user_data`. That is freed only after both this function and the
 /// completion callback have finished. The reference is weak, because the update may end on a thread that must not run
 /// `user_free`.
-pub(crate) struct Changer {
+pub(crate) struct UpdateCallback {
     pub(crate) change: Change,
     pub(crate) user: Weak<UserData>,
 }
 
-impl Changer {
+impl UpdateCallback {
     /// Runs the function where callbacks run. Returns None if it has set nothing, or if the update has ended.
     pub(super) async fn change(&self, background: &Background, json: Json) -> Option<Result<Document>> {
         // Closing the client waits for the function, even if the update ends meanwhile.

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use anyhow::anyhow;
 
-use super::made;
+use super::build_if_changed;
 
 /// Makes `dir/made` from the directory `dir/source`. Returns whether it was made now.
 fn make(dir: &Path, settings: &str, outcome: Result<(), String>) -> (bool, Result<(), String>) {
     let (place, source, made_now) = (dir.join("made"), dir.join("source"), Cell::new(false));
-    let result = made(&place, &[source.to_str().expect("UTF-8")], settings, || {
+    let result = build_if_changed(&place, &[source.to_str().expect("UTF-8")], settings, || {
         made_now.set(true);
         fs::write(&place, "")?;
         outcome.map_err(|why| anyhow!(why))

@@ -14,11 +14,11 @@ use super::value::{Map, Value};
 
 const MAX_SEARCHED_ITEMS: usize = 1000;
 
-pub(crate) type Entries = BTreeMap<String, Written>;
+pub(crate) type Entries = BTreeMap<String, RawValue>;
 
 /// A value, and how its scalars were written.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Written {
+pub enum RawValue {
     /// A value that is no list and no map.
     Scalar {
         /// The value by the rules of yaml.v2.
@@ -27,23 +27,23 @@ pub enum Written {
         text: Option<String>,
     },
     /// A list.
-    List(Vec<Written>),
+    List(Vec<RawValue>),
     /// A map.
-    Map(WrittenMap),
+    Map(RawMap),
     /// An environment variable with a list or map, for a value of unknown type. It may also be meant as a string.
     Variable {
         /// The value of the variable.
         text: String,
         /// The list or map.
-        parsed: Box<Written>,
+        parsed: Box<RawValue>,
     },
 }
 
 /// The entries of a map, and what decides how it is read and merged.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct WrittenMap {
+pub struct RawMap {
     /// The entries by key.
-    pub entries: BTreeMap<String, Written>,
+    pub entries: BTreeMap<String, RawValue>,
     /// Whether the map comes only from dots in a key of etcd. Where the program expects no map, the dots belong to the
     /// name of an entry.
     pub from_dots: bool,
@@ -77,9 +77,9 @@ impl Variant {
     }
 }
 
-impl Written {
+impl RawValue {
     pub(crate) fn map(entries: Entries) -> Self {
-        Self::Map(WrittenMap { entries, ..WrittenMap::default() })
+        Self::Map(RawMap { entries, ..RawMap::default() })
     }
 
     /// The value by the rules of yaml.v2.
@@ -182,13 +182,13 @@ impl Written {
     }
 }
 
-impl WrittenMap {
+impl RawMap {
     /// The values by the rules of yaml.v2.
     pub(crate) fn values(&self) -> Map {
         self.entries.iter().map(|(key, value)| (key.clone(), value.value())).collect()
     }
 
-    /// See [`Written::keep_texts_of`].
+    /// See [`RawValue::keep_texts_of`].
     pub(crate) fn keep_texts_of(&mut self, before: &Self) {
         for (key, value) in &mut self.entries {
             if let Some(before) = before.entries.get(key) {
@@ -197,18 +197,18 @@ impl WrittenMap {
         }
     }
 
-    /// See [`Written::is_stored_as`].
+    /// See [`RawValue::is_stored_as`].
     pub(crate) fn is_stored_as(&self, stored: &Self) -> bool {
         self.entries.keys().eq(stored.entries.keys())
             && self.entries.values().zip(stored.entries.values()).all(|(value, found)| value.is_stored_as(found))
     }
 
     /// The value that exactly these keys lead to.
-    pub(crate) fn at(&self, keys: &[&String]) -> Option<&Written> {
+    pub(crate) fn at(&self, keys: &[&String]) -> Option<&RawValue> {
         let (key, rest) = keys.split_first()?;
         match self.entries.get(*key)? {
             value if rest.is_empty() => Some(value),
-            Written::Map(below) => below.at(rest),
+            RawValue::Map(below) => below.at(rest),
             _ => None,
         }
     }
@@ -243,7 +243,7 @@ impl WrittenMap {
         let folded = fold(key);
         let similar = || self.entries.iter().find_map(|(name, value)| (fold(name) == folded).then_some(value));
         match self.entries.get(key).or_else(similar)? {
-            Written::Scalar { value, text } => text.as_deref().or(value.as_str()).map(fold),
+            RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(fold),
             _ => None,
         }
     }
@@ -253,7 +253,7 @@ impl WrittenMap {
         match path.split_first() {
             None => self.variant = Some(variant),
             Some((key, rest)) => {
-                if let Some(Written::Map(below)) = self.entries.get_mut(key) {
+                if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
                     below.mark(rest, variant);
                 }
             }
@@ -265,7 +265,7 @@ impl WrittenMap {
         match path.split_first() {
             None => self.entries.clear(),
             Some((key, rest)) => {
-                if let Some(Written::Map(below)) = self.entries.get_mut(key) {
+                if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
                     below.clear(rest);
                 }
             }
@@ -283,17 +283,17 @@ impl WrittenMap {
         let Some((key, rest)) = path.split_first() else { return };
         match (self.entries.get_mut(key), value) {
             (before, Some(value)) if rest.is_empty() => {
-                let mut value = Written::from(value);
+                let mut value = RawValue::from(value);
                 before.inspect(|before| value.keep_texts_of(before));
                 self.entries.insert(key.clone(), value);
             }
             (_, None) if rest.is_empty() => drop(self.entries.remove(key)),
-            (Some(Written::Map(below)), value) => below.set(rest, value),
+            (Some(RawValue::Map(below)), value) => below.set(rest, value),
             (_, None) => {}
             (_, value) => {
                 let mut below = Self::default();
                 below.set(rest, value);
-                self.entries.insert(key.clone(), Written::Map(below));
+                self.entries.insert(key.clone(), RawValue::Map(below));
             }
         }
     }
@@ -320,16 +320,16 @@ impl WrittenMap {
 }
 
 /// Gives each scalar without a text that of a scalar in `before` which has the same value and is no longer in the list.
-fn keep_texts_of_moved_scalars(items: &mut [Written], before: &[Written]) {
+fn keep_texts_of_moved_scalars(items: &mut [RawValue], before: &[RawValue]) {
     let mut unused = BTreeMap::<String, Vec<&String>>::new();
     for old in before.iter().rev() {
-        if let Written::Scalar { value, text: Some(text) } = old {
+        if let RawValue::Scalar { value, text: Some(text) } = old {
             unused.entry(json::write_value(value)).or_default().push(text);
         }
     }
     for has_text in [true, false] {
         for item in &mut *items {
-            if let Written::Scalar { value, text } = item
+            if let RawValue::Scalar { value, text } = item
                 && text.is_some() == has_text
                 && let Some(old) = unused.get_mut(&json::write_value(value)).and_then(Vec::pop)
             {
@@ -371,7 +371,7 @@ fn common(one: Value, other: &Value) -> Option<Value> {
     }
 }
 
-impl From<&Value> for Written {
+impl From<&Value> for RawValue {
     fn from(value: &Value) -> Self {
         match value {
             Value::List(items) => Self::List(items.iter().map(Self::from).collect()),
@@ -381,7 +381,7 @@ impl From<&Value> for Written {
     }
 }
 
-impl From<&Map> for WrittenMap {
+impl From<&Map> for RawMap {
     fn from(map: &Map) -> Self {
         let entries = map.iter().map(|(key, value)| (key.clone(), value.into())).collect();
         Self { entries, ..Self::default() }

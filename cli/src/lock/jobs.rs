@@ -11,8 +11,8 @@ use gocore_etcd_core::{Client, Job, OnceOptions};
 use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
-use crate::failure::{self, Failure, Outcome, print_message};
-use crate::lock_and_lead::{Times, lock_lost, token_variable};
+use super::lock_and_lead::{Times, lock_lost, token_variable};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
 use crate::supervisor::{Supervisor, Verdict};
@@ -55,7 +55,7 @@ fn due_time(text: &str) -> Result<SystemTime, String> {
 }
 
 impl OnceArguments {
-    pub(crate) fn options(&self) -> Outcome<Options> {
+    pub(crate) fn options(&self) -> CliResult<Options> {
         self.times.options(DEFAULT_LOCK_TTL)
     }
 
@@ -63,7 +63,7 @@ impl OnceArguments {
         self.times.connect(None)
     }
 
-    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
         print_warnings();
         let Self { name, every, due, retry, times, command } = self;
         let schedule = due.map_or_else(|| OnceOptions::every(every.unwrap_or_default()), OnceOptions::due);
@@ -96,7 +96,7 @@ pub(crate) struct JobsArguments {
 }
 
 impl JobsArguments {
-    pub(crate) async fn run(self, client: &Client, output: Output) -> Outcome<()> {
+    pub(crate) async fn run(self, client: &Client, output: Output) -> CliResult<()> {
         match self.reset {
             Some(name) => reset(client, &name).await,
             None => list(client, output).await,
@@ -104,14 +104,14 @@ impl JobsArguments {
     }
 }
 
-async fn reset(client: &Client, name: &str) -> Outcome<()> {
+async fn reset(client: &Client, name: &str) -> CliResult<()> {
     match client.kv().delete(client.key([".gocore", "jobs", name])).await? {
         0 => Err(Failure::new(failure::NOT_FOUND, format!("there is no job {name} below {}", client.prefix()))),
         _ => Ok(()),
     }
 }
 
-async fn list(client: &Client, output: Output) -> Outcome<()> {
+async fn list(client: &Client, output: Output) -> CliResult<()> {
     print_warnings();
     let jobs = client.jobs().await?;
     if output.json {

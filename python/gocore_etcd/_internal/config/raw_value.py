@@ -7,7 +7,7 @@ from typing import Any
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class Plain:
+class RawScalar:
     """A null, boolean or number that was written without quotes. A string field gets its source text."""
 
     value: Any
@@ -22,7 +22,7 @@ class Variable:
     parsed: Any
 
 
-class Part(dict[str, Any]):
+class RawMap(dict[str, Any]):
     """A map of a document."""
 
     __slots__ = ("from_dots", "is_cleared")
@@ -46,19 +46,19 @@ def bare(value: Any) -> Any:
     """Return a value without its source text. The content of a list or dict stays as it is."""
     if isinstance(value, Variable):
         return value.text
-    return value.value if isinstance(value, Plain) else value
+    return value.value if isinstance(value, RawScalar) else value
 
 
 def collection(value: Any) -> Any:
     """Return a value for a field that expects a list or a dict."""
     if isinstance(value, Variable):
         return value.parsed
-    return None if isinstance(value, Plain) and value.value is None else value
+    return None if isinstance(value, RawScalar) and value.value is None else value
 
 
 def unwrapped(value: Any) -> Any:
     """Return a value and its whole content as new plain values."""
-    if isinstance(value, Part) and value.is_cleared:
+    if isinstance(value, RawMap) and value.is_cleared:
         return None
     if isinstance(value, dict):
         return {key: unwrapped(entry) for key, entry in value.items()}

@@ -3,7 +3,7 @@
 use gocore_etcd_core::{Contender, ContenderKind};
 use serde::Serialize;
 
-use crate::failure::Outcome;
+use crate::failure::CliResult;
 use crate::output::Output;
 
 /// A contender as it is printed.
@@ -40,7 +40,7 @@ impl From<Contender> for Row {
 }
 
 /// Prints the contenders of locks by their names, or the candidates of an election by their identities.
-pub(crate) fn print(kind: ContenderKind, contenders: Vec<Contender>, output: Output) -> Outcome<()> {
+pub(crate) fn print(kind: ContenderKind, contenders: Vec<Contender>, output: Output) -> CliResult<()> {
     let is_lock = kind == ContenderKind::Lock;
     let rows: Vec<_> = contenders.into_iter().map(Row::from).collect();
     let header =

@@ -8,7 +8,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::failure::{self, Failure, Outcome, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
 use crate::supervisor::{Supervisor, Verdict};
 use crate::watchdog::{Options, Program};
@@ -50,7 +50,7 @@ impl Times {
     }
 
     /// The watchdog's options.
-    pub(crate) fn options(&self, default: Duration) -> Outcome<Options> {
+    pub(crate) fn options(&self, default: Duration) -> CliResult<Options> {
         let ttl = self.ttl(default);
         let grace = self.grace.unwrap_or(ttl / 3);
         // Renewals come every third of the TTL, so with a longer grace an ordinary renewal would count as overdue.
@@ -107,7 +107,7 @@ pub(crate) struct LeadArguments {
 }
 
 impl LockArguments {
-    pub(crate) fn options(&self) -> Outcome<Options> {
+    pub(crate) fn options(&self) -> CliResult<Options> {
         self.times.options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
     }
 
@@ -115,7 +115,7 @@ impl LockArguments {
         self.times.connect(self.timeout)
     }
 
-    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
         let lock = supervisor.interruptible(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
         let program = Program { command, variables: vec![token_variable(&lock)], log: None };
@@ -126,7 +126,7 @@ impl LockArguments {
     }
 
     /// Waits for the lock, at most until the timeout.
-    async fn acquire(&self, client: &Client) -> Outcome<Lock> {
+    async fn acquire(&self, client: &Client) -> CliResult<Lock> {
         let (name, ttl) = (self.name.as_str(), self.times.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL));
         let options = LockOptions::new().shared(self.shared).limit(self.limit);
         let taken = |why: String| Failure::new(failure::TAKEN, format!("the lock {name} is taken{why}"));
@@ -179,7 +179,7 @@ async fn is_available(client: &Client) -> bool {
 }
 
 impl LeadArguments {
-    pub(crate) fn options(&self) -> Outcome<Options> {
+    pub(crate) fn options(&self) -> CliResult<Options> {
         self.times.options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
     }
 
@@ -187,7 +187,7 @@ impl LeadArguments {
         self.times.connect(None)
     }
 
-    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> Outcome<ExitCode> {
+    pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
         let Self { name, id, times, command } = self;
         let ttl = times.ttl(gocore_etcd_core::election::DEFAULT_ELECTION_TTL);
         loop {

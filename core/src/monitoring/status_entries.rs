@@ -47,7 +47,7 @@ pub(crate) trait Describe: Send + Sync {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Holdings(Mutex<Entries>);
+pub(super) struct StatusEntries(Mutex<Entries>);
 
 /// In the order in which they began.
 #[derive(Debug, Default)]
@@ -69,7 +69,7 @@ impl fmt::Debug for Entry {
     }
 }
 
-impl Holdings {
+impl StatusEntries {
     pub(super) fn of(&self, kind: Kind) -> Vec<HoldingStatus> {
         // Described after the list was unlocked, because that takes other locks.
         let entries: Vec<_> = locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect();
@@ -94,10 +94,10 @@ impl Listed {
     pub(super) fn new(monitor: Monitor, kind: Kind, holding: Arc<dyn Describe>) -> Self {
         let entry = Entry { kind, since: unix_seconds(), holding };
         let number = {
-            let mut holdings = locked(&monitor.0.holdings.0);
-            holdings.last += 1;
-            let number = holdings.last;
-            holdings.entries.insert(number, entry);
+            let mut status_entries = locked(&monitor.0.status_entries.0);
+            status_entries.last += 1;
+            let number = status_entries.last;
+            status_entries.entries.insert(number, entry);
             number
         };
         Self { monitor, number }
@@ -106,7 +106,7 @@ impl Listed {
 
 impl Drop for Listed {
     fn drop(&mut self) {
-        let removed = locked(&self.monitor.0.holdings.0).entries.remove(&self.number);
+        let removed = locked(&self.monitor.0.status_entries.0).entries.remove(&self.number);
         // Dropped after the list was unlocked.
         drop(removed);
     }

@@ -2,11 +2,11 @@
 
 use gocore_etcd_core::{Client, ContenderKind};
 
-use crate::contenders;
-use crate::failure::{Outcome, print_message};
+use super::contenders;
+use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
-pub(crate) async fn run(client: &Client, output: Output) -> Outcome<()> {
+pub(crate) async fn run(client: &Client, output: Output) -> CliResult<()> {
     let contenders = client.contenders_of(ContenderKind::Lock, None).await?;
     if contenders.is_empty() && !output.json {
         // Programs may use another prefix than this command.

@@ -14,21 +14,21 @@ pub(super) const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 /// Each thread has its own position. So a thread whose call has failed does not get the same instance again because
 /// other threads have picked meanwhile. The threads start one instance apart.
 #[derive(Debug)]
-pub(super) struct Turns {
+pub(super) struct RoundRobin {
     /// The start position of the next thread.
     begin: AtomicUsize,
 }
 
 /// How many positions a thread remembers. Beyond that, all are reset, because those of dropped views and candidate sets
 /// are never removed.
-pub(super) const MAX_TURNS: usize = 256;
+pub(super) const MAX_POSITIONS: usize = 256;
 
 thread_local! {
     /// The last position in each set of candidates of each view.
     static LAST: RefCell<BTreeMap<u64, usize>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-impl Turns {
+impl RoundRobin {
     /// Starts at a random instance, so that the clients of a fleet do not all call the same instance first.
     pub(super) fn new() -> Self {
         Self { begin: AtomicUsize::new(fastrand::u32(1..) as usize) }
@@ -39,7 +39,7 @@ impl Turns {
         let begin = || self.begin.fetch_add(1, Ordering::Relaxed);
         let next = LAST.try_with(|last| {
             let mut last = last.borrow_mut();
-            if last.len() > MAX_TURNS {
+            if last.len() > MAX_POSITIONS {
                 last.clear();
             }
             let next = last.entry(set.wrapping_add(address(self)));

@@ -13,7 +13,7 @@ use crate::paths::{lock, workspace};
 ///
 /// # Errors
 /// Those of `make`, or why a source cannot be read.
-pub fn made(
+pub fn build_if_changed(
     place: &Path,
     sources: &[impl AsRef<Path>],
     settings: &str,

@@ -1,0 +1,6 @@
+//! The commands for locks and jobs, and what elections share with them. [`crate::supervisor`] runs their child processes.
+
+pub(crate) mod contenders;
+pub(crate) mod jobs;
+pub(crate) mod list;
+pub(crate) mod lock_and_lead;
