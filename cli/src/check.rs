@@ -75,7 +75,7 @@ async fn fill(report: &mut Report, settings: &Settings) -> CliResult<()> {
     let answering = report.endpoints.iter().find(|endpoint| endpoint.latency_ms.is_some());
     let answering = answering.ok_or_else(|| Failure::new(failure::UNAVAILABLE, "no endpoint answers"))?;
     let client = Client::connect(settings.client_config([answering.endpoint.clone()])?).await?;
-    report.denied = denied(&client).await?;
+    report.denied = missing_permissions(&client).await?;
     Ok(())
 }
 
@@ -184,7 +184,7 @@ async fn clock_offset(endpoint: &str) -> Option<f64> {
 
 /// What the user may not do below the prefix. etcd checks the permissions for a transaction also if its condition does
 /// not hold, so nothing is written.
-async fn denied(client: &Client) -> CliResult<Vec<String>> {
+async fn missing_permissions(client: &Client) -> CliResult<Vec<String>> {
     let mut denied = Vec::new();
     let everything = client.below([]).limit(1).keys_only();
     if is_denied(client.kv().list(everything).await)? {

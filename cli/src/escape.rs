@@ -3,15 +3,15 @@
 
 /// Escapes the control characters that serde_json leaves in strings.
 pub(crate) fn escape_json(text: &str) -> String {
-    replaced(text, |c| format!("\\u{:04x}", u32::from(c)))
+    replace_controls(text, |c| format!("\\u{:04x}", u32::from(c)))
 }
 
 /// The string on one line, with control characters escaped.
 pub(crate) fn escape(text: &str) -> String {
-    replaced(text, |c| c.escape_default().to_string())
+    replace_controls(text, |c| c.escape_default().to_string())
 }
 
-fn replaced(text: &str, escape: impl Fn(char) -> String) -> String {
+fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         if is_control(c) { out.push_str(&escape(c)) } else { out.push(c) }

@@ -78,7 +78,7 @@ pub(crate) fn print_message(line: &str) {
 }
 
 /// Prints the help, or what is wrong with the arguments, and returns the exit code.
-pub(crate) fn of_usage(error: &clap::Error) -> ExitCode {
+pub(crate) fn report_usage_error(error: &clap::Error) -> ExitCode {
     if !error.use_stderr() {
         let printed = error.print();
         return if printed.is_ok() { ExitCode::SUCCESS } else { OTHER.into() };

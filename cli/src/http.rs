@@ -51,7 +51,7 @@ async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Res
     let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
     let mut request = Request::get(format!("{}{query}", uri.path())).header(HOST, place);
     if let Some(user) = user {
-        request = request.header(AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(unescaped(user))));
+        request = request.header(AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(percent_decode(user))));
     }
     let request = request.body(Empty::<&[u8]>::new()).map_err(describe)?;
     let (mut sender, connection) =
@@ -73,7 +73,7 @@ fn host(uri: &Uri) -> &str {
 }
 
 /// Decodes `%40` and the like.
-fn unescaped(text: &str) -> Vec<u8> {
+fn percent_decode(text: &str) -> Vec<u8> {
     let mut parts = text.split('%');
     let mut bytes = Vec::from(parts.next().unwrap_or_default());
     for part in parts {

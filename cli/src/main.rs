@@ -96,7 +96,7 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
-        Err(error) => return failure::of_usage(&error),
+        Err(error) => return failure::report_usage_error(&error),
     };
     signals::reraise_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
 }
@@ -109,26 +109,26 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
     init::fork_if_process_1()?;
     match command {
         Command::Lock(arguments) => {
-            let forked = watchdog::Forked::new(arguments.options()?)?;
+            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
             with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Lead(arguments) => {
-            let forked = watchdog::Forked::new(arguments.options()?)?;
+            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
             with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Once(arguments) => {
-            let forked = watchdog::Forked::new(arguments.options()?)?;
+            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
             with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Register(arguments) => {
             let check = arguments.health_check()?;
-            let forked = watchdog::Forked::new(arguments.options())?;
+            let forked = watchdog::ForkedWatchdog::new(arguments.options())?;
             with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
                 arguments.run(check, client, supervisor).await
             })
@@ -150,21 +150,21 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
         Command::Config(arguments) => {
             with_client(&settings, async |client| config::run(client, arguments, output).await)
         }
-        Command::Services => with_client(&settings, async |client| discover::services(client, output).await.map(done)),
+        Command::Services => with_client(&settings, async |client| discover::services(client, output).await.map(exit_success)),
         Command::Discover(arguments) => {
-            with_client(&settings, async |client| discover::run(client, arguments, output).await.map(done))
+            with_client(&settings, async |client| discover::run(client, arguments, output).await.map(exit_success))
         }
         Command::Jobs(arguments) => {
-            with_client(&settings, async |client| arguments.run(client, output).await.map(done))
+            with_client(&settings, async |client| arguments.run(client, output).await.map(exit_success))
         }
-        Command::Locks => with_client(&settings, async |client| lock::list::run(client, output).await.map(done)),
+        Command::Locks => with_client(&settings, async |client| lock::list::run(client, output).await.map(exit_success)),
         Command::Leader(arguments) => {
-            with_client(&settings, async |client| leader::run(client, arguments, output).await.map(done))
+            with_client(&settings, async |client| leader::run(client, arguments, output).await.map(exit_success))
         }
     }
 }
 
-fn done((): ()) -> ExitCode {
+fn exit_success((): ()) -> ExitCode {
     ExitCode::SUCCESS
 }
 
@@ -185,12 +185,12 @@ fn with_client(settings: &Settings, work: impl AsyncFnOnce(&Client) -> CliResult
 fn with_supervisor(
     settings: &Settings,
     connect: Connect,
-    forked: watchdog::Forked,
+    forked: watchdog::ForkedWatchdog,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> CliResult<ExitCode>,
 ) -> CliResult<ExitCode> {
     // The thread inherits the mask, so signal handlers keep running on this one.
     let mask = signals::block_all();
-    let _stderr = stderr::Background::start();
+    let _stderr = stderr::BackgroundWriter::start();
     signals::set_mask(libc::SIG_SETMASK, &mask);
     settings.log();
     let outcome = block_on(async {

@@ -38,12 +38,12 @@ impl Write for Stderr {
 }
 
 /// While this exists, writing to [`Stderr`] does not block. Dropping it waits briefly for the queued messages.
-pub(crate) struct Background {
+pub(crate) struct BackgroundWriter {
     /// Disconnected when the thread has written everything.
     written: Receiver<()>,
 }
 
-impl Background {
+impl BackgroundWriter {
     /// Starts the thread, so no fork may follow. If the system provides no thread, writes may block.
     pub(crate) fn start() -> Self {
         let (sender, messages) = mpsc::sync_channel::<Vec<u8>>(MAX_QUEUED);
@@ -57,7 +57,7 @@ impl Background {
     }
 }
 
-impl Drop for Background {
+impl Drop for BackgroundWriter {
     fn drop(&mut self) {
         drop(queue().take());
         let _ = self.written.recv_timeout(FLUSH_TIMEOUT);

@@ -20,8 +20,8 @@ use self::launch::{Membership, Port, Timing, find_program, variables};
 use crate::failure::{self, CliResult, Failure};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};
-use crate::supervisor::{Supervisor, Verdict};
-use crate::watchdog::{Forked, Options, Program, Watchdog};
+use crate::supervisor::{Supervisor, Outcome};
+use crate::watchdog::{ForkedWatchdog, Options, Program, Watchdog};
 
 /// How long etcd may take to start on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -44,30 +44,30 @@ pub(crate) struct Arguments {
 }
 
 /// Where the server runs, and the two watchdogs: of the server, and of the command.
-pub(crate) struct Prepared {
+pub(crate) struct PreparedServer {
     etcd: PathBuf,
     directory: PathBuf,
-    server: Forked,
-    command: Option<(Forked, Vec<OsString>)>,
+    server: ForkedWatchdog,
+    command: Option<(ForkedWatchdog, Vec<OsString>)>,
 }
 
 impl Arguments {
     /// Finds etcd and forks the watchdogs.
-    pub(crate) fn prepare(self) -> CliResult<Prepared> {
+    pub(crate) fn prepare(self) -> CliResult<PreparedServer> {
         let etcd = find()?;
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
-        let directory = directory.map_err(|error| failed(&format!("no directory for its data: {error}")))?.keep();
-        let server = Forked::new(Options { remove: Some(directory.clone()), ..Options::default() })?;
+        let directory = directory.map_err(|error| server_failure(&format!("no directory for its data: {error}")))?.keep();
+        let server = ForkedWatchdog::new(Options { remove: Some(directory.clone()), ..Options::default() })?;
         let command = if self.command.is_empty() {
             None
         } else {
-            Some((Forked::new(Options { grace: Duration::from_secs(10), remove: None })?, self.command))
+            Some((ForkedWatchdog::new(Options { grace: Duration::from_secs(10), remove: None })?, self.command))
         };
-        Ok(Prepared { etcd, directory, server, command })
+        Ok(PreparedServer { etcd, directory, server, command })
     }
 }
 
-impl Prepared {
+impl PreparedServer {
     pub(crate) async fn run(self, output: Output) -> CliResult<ExitCode> {
         let mut server = self.server.connect()?;
         let mut signals = Signals::receive()?;
@@ -109,7 +109,7 @@ async fn start(
     server: &mut Watchdog,
     signals: &mut Signals,
 ) -> CliResult<(String, Option<[Port; 2]>)> {
-    let reserve = || Port::reserve().map_err(|error| failed(&format!("no free port: {error}")));
+    let reserve = || Port::reserve().map_err(|error| server_failure(&format!("no free port: {error}")));
     let (client, peer) = (reserve()?, reserve()?);
     let mut flags = Membership::single(&client, &peer).flags("http", &client, &peer, directory, TIMING);
     flags.push("--log-level=error".to_owned());
@@ -123,7 +123,7 @@ async fn start(
     let answers = async {
         while Client::connect(ClientConfig::new([address.as_str()])).await.is_err() {
             if Instant::now() > end {
-                return Err(failed(&format!("it does not answer within {START_TIMEOUT:?}")));
+                return Err(server_failure(&format!("it does not answer within {START_TIMEOUT:?}")));
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -148,8 +148,8 @@ async fn with_command(
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let program = Program { command, variables, log: None };
     let result = tokio::select! {
-        verdict = supervisor.run(program, async {}) => verdict.map(Verdict::exit_code),
-        end = server.wait() => Err(end.err().unwrap_or_else(|| failed("it has exited, so the command was terminated"))),
+        outcome = supervisor.run(program, async {}) => outcome.map(Outcome::exit_code),
+        end = server.wait() => Err(end.err().unwrap_or_else(|| server_failure("it has exited, so the command was terminated"))),
     };
     supervisor.finish().await;
     result
@@ -175,7 +175,7 @@ async fn until_input_is_closed(
     tokio::select! {
         _ = input_closed => Ok(ExitCode::SUCCESS),
         signal = signals.next() => Err(terminated_by(signal)),
-        end = server.wait() => Err(end.map_or_else(|failure| failure, |_| failed("it has exited"))),
+        end = server.wait() => Err(end.map_or_else(|failure| failure, |_| server_failure("it has exited"))),
     }
 }
 
@@ -186,9 +186,9 @@ fn startup_failure(end: CliResult<()>, directory: &Path) -> Failure {
     }
     let log = fs::read(directory.join(LOG)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
-    failed(&format!("it has exited: {}", log.lines().last().unwrap_or("without a message")))
+    server_failure(&format!("it has exited: {}", log.lines().last().unwrap_or("without a message")))
 }
 
-fn failed(why: &str) -> Failure {
+fn server_failure(why: &str) -> Failure {
     Failure::new(failure::OTHER, format!("etcd: {why}"))
 }

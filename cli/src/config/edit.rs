@@ -24,7 +24,7 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
     let before = if stored.nested().is_empty() { String::new() } else { stored.to_yaml() };
     let file = write(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
     let mut signals = Signals::receive()?;
-    match edited(&file, &before, &mut signals).await {
+    match edit_until_valid(&file, &before, &mut signals).await {
         Ok(None) => {
             print_message(&format!("{name} was not changed"));
             Ok(())
@@ -34,9 +34,9 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
                 print_message(&format!("{name} was saved at revision {revision}"));
                 Ok(())
             }
-            Err(error) => Err(kept(file, &before, error.into())),
+            Err(error) => Err(keep_edited_file(file, &before, error.into())),
         },
-        Err(failure) => Err(kept(file, &before, failure)),
+        Err(failure) => Err(keep_edited_file(file, &before, failure)),
     }
 }
 
@@ -48,7 +48,7 @@ fn write(yaml: &str) -> io::Result<TempPath> {
 }
 
 /// Runs the editor until the file is a valid document. None if nothing was changed.
-async fn edited(path: &Path, before: &str, signals: &mut Signals) -> CliResult<Option<Document>> {
+async fn edit_until_valid(path: &Path, before: &str, signals: &mut Signals) -> CliResult<Option<Document>> {
     loop {
         open_editor(path, signals).await?;
         let text = fs::read(path).map_err(|error| Failure::new(failure::OTHER, format!("the edited file: {error}")))?;
@@ -66,7 +66,7 @@ async fn edited(path: &Path, before: &str, signals: &mut Signals) -> CliResult<O
             return Err(error);
         }
         print_message(&format!("{}. Edit again? [Y/n]", error.why));
-        if signals.interruptible(answer()).await?.trim().to_lowercase().starts_with('n') {
+        if signals.interruptible(read_answer()).await?.trim().to_lowercase().starts_with('n') {
             return Err(error);
         }
     }
@@ -97,7 +97,7 @@ async fn open_editor(file: &Path, signals: &mut Signals) -> CliResult<()> {
 }
 
 /// One line from standard input. Read on a thread of its own, which does not keep this program from ending.
-async fn answer() -> CliResult<String> {
+async fn read_answer() -> CliResult<String> {
     let (send, answer) = oneshot::channel();
     thread::spawn(move || {
         let mut line = String::new();
@@ -109,7 +109,7 @@ async fn answer() -> CliResult<String> {
 }
 
 /// Keeps the temporary file if it has edited text, and adds its path to the failure message.
-fn kept(file: TempPath, before: &str, failure: Failure) -> Failure {
+fn keep_edited_file(file: TempPath, before: &str, failure: Failure) -> Failure {
     let has_text = match fs::read(&file) {
         Ok(text) => text != before.as_bytes() && !text.trim_ascii().is_empty(),
         Err(error) => error.kind() != io::ErrorKind::NotFound,

@@ -33,7 +33,8 @@ pub(super) fn read(file: &str) -> CliResult<Document> {
 /// emptied file leaves, and would delete every value.
 pub(super) fn parse(yaml: &[u8]) -> CliResult<Document> {
     let document = Document::from_yaml_bytes(yaml)?;
-    // An empty document contains no text, so each `#` starts a comment. In UTF-16, these characters have the same bytes.
+    // An empty document contains no text, so each `#` starts a comment. In UTF-16, these characters have the same
+    // bytes.
     let mut code = yaml.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b'#').next());
     if document.nested().is_empty() && (!code.any(|line| line.contains(&b'{')) || !document.warnings().is_empty()) {
         return Err(Failure::new(failure::MALFORMED, "no content; write {} for an empty configuration"));

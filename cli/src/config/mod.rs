@@ -220,7 +220,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
 
 /// Loads the document, and prints its warnings.
 async fn load(source: &EtcdSource) -> CliResult<Document> {
-    source.load().await.map(warned).map_err(|error| match error.kind() {
+    source.load().await.map(print_warnings).map_err(|error| match error.kind() {
         ErrorKind::Malformed => {
             Failure::new(failure::MALFORMED, format!("{error}; `config set` or `unset` repairs it"))
         }
@@ -228,7 +228,7 @@ async fn load(source: &EtcdSource) -> CliResult<Document> {
     })
 }
 
-fn warned(document: Document) -> Document {
+fn print_warnings(document: Document) -> Document {
     document.warnings().iter().for_each(|warning| print_message(&format!("warning: {warning}")));
     document
 }
@@ -245,7 +245,7 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
     let value = document.raw().find(&path).ok_or_else(not_found)?;
     if !output.json {
-        return text(&(value::shown(&value) + "\n"));
+        return text(&(value::format_value(&value) + "\n"));
     }
     warn_of_json(&value.changed_by_json(&path));
     json_text(&value::to_json(&value.value()))
@@ -328,7 +328,7 @@ async fn diff(
 ) -> CliResult<bool> {
     let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
     warn_of_kept_keys(nested);
-    let stored = warned(stored);
+    let stored = print_warnings(stored);
     let (old_text, new_text) =
         (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
@@ -374,7 +374,7 @@ async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
             // A map with values is in the place of a value that was removed.
             let is_leaf = |value: &RawValue| !matches!(value, RawValue::Map(map) if !map.entries.is_empty());
             let value = values.as_ref().and_then(|values| values.find(path)).filter(is_leaf);
-            let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::shown(&value)));
+            let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::format_value(&value)));
             output.event(&(), |()| format!("{}  {path} {value}", change.revision))?;
         }
     }

@@ -35,23 +35,23 @@ fn is_omitted(value: &RawValue) -> bool {
 }
 
 /// A value for people: a string as it is, a map as YAML, and everything else on one line.
-pub(super) fn shown(value: &RawValue) -> String {
+pub(super) fn format_value(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { value: Value::Text(text), .. } => text.clone(),
         RawValue::Map(map) if !map.entries.is_empty() => {
             Document::from_raw(map.clone()).to_yaml().trim_end().to_owned()
         }
-        _ => in_line(value),
+        _ => format_inline(value),
     }
 }
 
 /// Formats a value on one line as JSON, but with numbers and booleans as they were written.
-fn in_line(value: &RawValue) -> String {
+fn format_inline(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),
-        RawValue::List(items) => format!("[{}]", items.iter().map(in_line).collect::<Vec<_>>().join(",")),
+        RawValue::List(items) => format!("[{}]", items.iter().map(format_inline).collect::<Vec<_>>().join(",")),
         RawValue::Map(map) => {
-            let entry = |(key, value): (&String, _)| format!("{}:{}", to_json(&key.as_str().into()), in_line(value));
+            let entry = |(key, value): (&String, _)| format!("{}:{}", to_json(&key.as_str().into()), format_inline(value));
             format!("{{{}}}", map.entries.iter().map(entry).collect::<Vec<_>>().join(","))
         }
         _ => to_json(&value.value()),
@@ -74,7 +74,7 @@ mod tests {
         assert_eq!(parse("true").value(), true.into());
         assert_eq!(parse("'8080'").value(), "8080".into());
         assert_eq!(parse("[1, 2]").value(), vec![Value::from(1), Value::from(2)].into());
-        assert_eq!(shown(&parse("[1.10, NO, {a: 010}]")), r#"[1.10,NO,{"a":010}]"#);
+        assert_eq!(format_value(&parse("[1.10, NO, {a: 010}]")), r#"[1.10,NO,{"a":010}]"#);
         let dropped = ["#alerts", "5 # five", "!abc", "!a b", "&a", "&a 5", "'a' # b", "[a] # b", "{name}", "|", ">"];
         for text in
             ["a: b", "a #b", "a # b", "@x", "&a b", " x", "a\nb", "http://x", "{", "- x", ""].iter().chain(&dropped)

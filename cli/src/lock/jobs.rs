@@ -11,11 +11,11 @@ use gocore_etcd_core::{Client, Job, OnceOptions};
 use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
-use super::lock_and_lead::{Times, lock_lost, token_variable};
+use super::lock_and_lead::{TimingFlags, lock_lost, token_variable};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
-use crate::supervisor::{Supervisor, Verdict};
+use crate::supervisor::{Supervisor, Outcome};
 use crate::watchdog::{Options, Program};
 
 /// Run a command unless another host has started it in this period
@@ -39,7 +39,7 @@ pub(crate) struct OnceArguments {
     #[arg(long)]
     retry: bool,
     #[command(flatten)]
-    times: Times,
+    times: TimingFlags,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -72,17 +72,17 @@ impl OnceArguments {
         let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
-        let verdict = supervisor.run_exclusive(Program { command, variables, log: None }, &*run).await;
-        let recorded = match &verdict {
-            Ok(Verdict::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
-            Ok(Verdict::Exited(status)) if status.success() => run.finish().await,
-            Ok(Verdict::Exited(status)) => run.fail(&format!("exit code {}", failure::code_of(*status))).await,
+        let outcome = supervisor.run_exclusive(Program { command, variables, log: None }, &*run).await;
+        let recorded = match &outcome {
+            Ok(Outcome::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
+            Ok(Outcome::Exited(status)) if status.success() => run.finish().await,
+            Ok(Outcome::Exited(status)) => run.fail(&format!("exit code {}", failure::code_of(*status))).await,
             Err(failure) => run.fail(&failure.why).await,
         };
         if let Err(error) = recorded {
             print_message(&format!("the result of the job {name} may not be recorded: {error}"));
         }
-        verdict.map(Verdict::exit_code)
+        outcome.map(Outcome::exit_code)
     }
 }
 

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
-use crate::supervisor::{Supervisor, Verdict};
+use crate::supervisor::{Supervisor, Outcome};
 use crate::watchdog::{Options, Program};
 
 /// After waiting for a lock has timed out, how long a read may take that checks whether etcd is available.
@@ -18,7 +18,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The flags for the TTL, the grace period and waiting for etcd.
 #[derive(Args)]
-pub(crate) struct Times {
+pub(crate) struct TimingFlags {
     /// How long others must wait after a crash or a network failure [default: 30s for a lock, 15s for an election]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     ttl: Option<Duration>,
@@ -32,7 +32,7 @@ pub(crate) struct Times {
     started_at: Instant,
 }
 
-impl Times {
+impl TimingFlags {
     pub(crate) fn ttl(&self, default: Duration) -> Duration {
         let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default);
         // TTLs in etcd are integer seconds.
@@ -72,7 +72,7 @@ pub(crate) struct LockArguments {
     /// The name of the lock
     name: String,
     #[command(flatten)]
-    times: Times,
+    times: TimingFlags,
     /// How long to wait for the lock; 0 for a single try [default: no timeout]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     timeout: Option<Duration>,
@@ -100,7 +100,7 @@ pub(crate) struct LeadArguments {
     #[arg(long)]
     id: String,
     #[command(flatten)]
-    times: Times,
+    times: TimingFlags,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -120,8 +120,8 @@ impl LockArguments {
         let Self { name, command, .. } = self;
         let program = Program { command, variables: vec![token_variable(&lock)], log: None };
         match supervisor.run_exclusive(program, &lock).await? {
-            Verdict::Lost { .. } => Err(lock_lost(client, &name, &lock)),
-            verdict => Ok(verdict.exit_code()),
+            Outcome::Lost { .. } => Err(lock_lost(client, &name, &lock)),
+            outcome => Ok(outcome.exit_code()),
         }
     }
 
@@ -148,12 +148,12 @@ impl LockArguments {
                 }
             }
         };
-        let Some((deadline, limit)) = self.times.deadline(self.timeout).zip(self.timeout) else { return wait.await };
+        let Some((deadline, max_wait)) = self.times.deadline(self.timeout).zip(self.timeout) else { return wait.await };
         match timeout_at(deadline, wait).await {
             Ok(result) => result,
-            Err(_) if is_available(client).await => Err(taken(format!(", even after {limit:?}"))),
+            Err(_) if is_available(client).await => Err(taken(format!(", even after {max_wait:?}"))),
             Err(_) => {
-                let why = format!("the lock {name} was not acquired within {limit:?}: etcd does not answer");
+                let why = format!("the lock {name} was not acquired within {max_wait:?}: etcd does not answer");
                 Err(Failure::new(failure::UNAVAILABLE, why))
             }
         }
@@ -167,7 +167,7 @@ pub(crate) fn token_variable(lock: &Lock) -> (String, Option<String>) {
 
 /// The failure of a command that was terminated because of its lock.
 pub(crate) fn lock_lost(client: &Client, name: &str, lock: &Lock) -> Failure {
-    Failure::new(failure::LOST, format!("the lock {name} was lost: {}", why(client, lock.loss_reason())))
+    Failure::new(failure::LOST, format!("the lock {name} was lost: {}", describe_loss(client, lock.loss_reason())))
 }
 
 /// Whether etcd answers a read. An error such as PermissionDenied counts too.
@@ -207,11 +207,11 @@ impl LeadArguments {
             };
             let variable = ("GOCORE_ETCD_LEADER_TOKEN".to_owned(), Some(leadership.token().to_string()));
             let program = Program { command: command.clone(), variables: vec![variable], log: None };
-            let verdict = supervisor.run_exclusive(program, &leadership).await?;
-            let Verdict::Lost { is_stopping } = verdict else { return Ok(verdict.exit_code()) };
+            let outcome = supervisor.run_exclusive(program, &leadership).await?;
+            let Outcome::Lost { is_stopping } = outcome else { return Ok(outcome.exit_code()) };
             let why = format!(
                 "the leadership of {name} was lost, so the command was terminated: {}",
-                why(client, leadership.loss_reason())
+                describe_loss(client, leadership.loss_reason())
             );
             if is_stopping {
                 return Err(Failure::new(failure::LOST, why));
@@ -222,7 +222,7 @@ impl LeadArguments {
 }
 
 /// Explains why a lock or leadership was lost.
-fn why(client: &Client, reason: Option<LossReason>) -> &'static str {
+fn describe_loss(client: &Client, reason: Option<LossReason>) -> &'static str {
     let is_refused = client.status().last_error.is_some_and(|error| error.kind == ErrorKind::Unauthenticated);
     match reason {
         Some(LossReason::Deleted) => "its key was deleted, or the cluster was replaced",

@@ -11,11 +11,11 @@ use std::time::Duration;
 use gocore_etcd_core::held::Owned;
 use tokio::time::{sleep, timeout};
 
-pub(crate) use self::state::Verdict;
+pub(crate) use self::state::Outcome;
 use self::state::{Action, Event, State};
 use crate::failure::CliResult;
 use crate::signals::{Signals, set_command_running};
-use crate::watchdog::{Forked, Program, Progress, Watchdog};
+use crate::watchdog::{ForkedWatchdog, Program, Progress, Watchdog};
 
 /// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
@@ -32,7 +32,7 @@ pub(crate) struct Supervisor {
 
 impl Supervisor {
     /// Must be called within the runtime.
-    pub(crate) fn new(forked: Forked, signals: Signals) -> CliResult<Self> {
+    pub(crate) fn new(forked: ForkedWatchdog, signals: Signals) -> CliResult<Self> {
         Ok(Self { watchdog: forked.connect()?, signals })
     }
 
@@ -42,7 +42,7 @@ impl Supervisor {
     }
 
     /// Runs a command under a lock or leadership, and kills it when that is lost. Otherwise like [`Supervisor::run`].
-    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> CliResult<Verdict> {
+    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> CliResult<Outcome> {
         self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
     }
 
@@ -55,7 +55,7 @@ impl Supervisor {
     ///
     /// # Cancel safety
     /// The command keeps running until [`Supervisor::finish`].
-    pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> CliResult<Verdict> {
+    pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> CliResult<Outcome> {
         self.supervise(program, || None, pending(), withdraw).await
     }
 
@@ -66,7 +66,7 @@ impl Supervisor {
         remaining: impl Fn() -> Option<Duration>,
         loss: impl Future<Output = bool>,
         withdraw: impl Future<Output = ()>,
-    ) -> CliResult<Verdict> {
+    ) -> CliResult<Outcome> {
         let Self { watchdog, signals } = self;
         set_command_running(true);
         watchdog.start(program, remaining()).await?;
@@ -107,7 +107,7 @@ impl Supervisor {
                     Action::Withdraw => is_withdrawing = true,
                     Action::PassOn(signal) => watchdog.signal(signal).await?,
                     Action::Kill => watchdog.kill().await?,
-                    Action::Finish(verdict) => return Ok(verdict),
+                    Action::Finish(outcome) => return Ok(outcome),
                 }
             }
         }

@@ -26,12 +26,12 @@ pub(super) enum Action {
     PassOn(i32),
     /// Kill all processes.
     Kill,
-    Finish(Verdict),
+    Finish(Outcome),
 }
 
 /// How a supervised command has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum Outcome {
     /// The command exited by itself or because of a signal.
     Exited(ExitStatus),
     /// It was terminated, because its lock or leadership was lost or about to expire.
@@ -41,7 +41,7 @@ pub(crate) enum Verdict {
     },
 }
 
-impl Verdict {
+impl Outcome {
     /// The exit code of this program.
     pub(crate) fn exit_code(self) -> ExitCode {
         match self {
@@ -87,9 +87,9 @@ impl State {
             Event::Exited => self.withdraw(),
             // The watchdog knows whether the loss or the exit came first.
             Event::Ended(End { lost: true, .. }) => {
-                vec![Action::Finish(Verdict::Lost { is_stopping: self.is_stopping })]
+                vec![Action::Finish(Outcome::Lost { is_stopping: self.is_stopping })]
             }
-            Event::Ended(End { status, .. }) => vec![Action::Finish(Verdict::Exited(status))],
+            Event::Ended(End { status, .. }) => vec![Action::Finish(Outcome::Exited(status))],
         }
     }
 

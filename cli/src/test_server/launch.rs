@@ -21,7 +21,8 @@ pub(crate) fn find_program(path: &OsStr, name: &str) -> Option<PathBuf> {
     env::split_paths(path).map(|directory| directory.join(name)).find(is_executable)
 }
 
-/// The names of the environment variables with this prefix. etcd reads settings from `ETCD_…`, so these must be removed.
+/// The names of the environment variables with this prefix. etcd reads settings from `ETCD_…`, so these must be
+/// removed.
 pub(crate) fn variables(prefix: &str) -> impl Iterator<Item = String> {
     env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(move |name| name.starts_with(prefix))
 }

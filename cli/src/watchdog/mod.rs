@@ -57,7 +57,7 @@ pub(crate) struct Options {
 }
 
 /// A watchdog that was forked, before there is a runtime.
-pub(crate) struct Forked(UnixStream);
+pub(crate) struct ForkedWatchdog(UnixStream);
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,28 +76,28 @@ pub(crate) enum Progress {
     Ended(End),
 }
 
-impl Forked {
+impl ForkedWatchdog {
     /// Forks the watchdog and the witness. This process must have only one thread.
     pub(crate) fn new(options: Options) -> CliResult<Self> {
         let forked = (|| {
             let (ours, theirs) = UnixStream::pair()?;
-            let (witness, questions) = Witness::pair()?;
+            let (witness, queries) = Witness::pair()?;
             tree::adopt_orphans()?;
             if is_child_of_fork()? {
                 serve::serve(theirs, witness, options);
             }
             if is_child_of_fork()? {
-                witness::serve(questions);
+                witness::serve(queries);
             }
             Ok(Self(ours))
         })();
-        forked.map_err(|error: io::Error| failed(&error))
+        forked.map_err(|error: io::Error| watchdog_failure(&error))
     }
 
     /// Connects to the watchdog. Must be called within the runtime.
     pub(crate) fn connect(self) -> CliResult<Watchdog> {
         let connected = self.0.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.0));
-        let (reports, requests) = connected.map_err(|error| failed(&error))?.into_split();
+        let (reports, requests) = connected.map_err(|error| watchdog_failure(&error))?.into_split();
         Ok(Watchdog { reports: BufReader::new(reports).lines(), requests })
     }
 }
@@ -140,7 +140,7 @@ impl Watchdog {
         // An error also means an exit: the connection is reset if the watchdog was killed before it had read all
         // requests.
         let line = self.reports.next_line().await.ok().flatten();
-        let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(died()) };
+        let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(handle_watchdog_death()) };
         match report {
             Report::Exited => Ok(Progress::Exited),
             Report::Ended { status, lost } => Ok(Progress::Ended(End { status: ExitStatus::from_raw(status), lost })),
@@ -163,7 +163,7 @@ impl Watchdog {
     async fn request(&mut self, request: &Request) -> CliResult<()> {
         let mut line = serde_json::to_vec(request).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
         line.push(b'\n');
-        self.requests.write_all(&line).await.map_err(|_| died())
+        self.requests.write_all(&line).await.map_err(|_| handle_watchdog_death())
     }
 }
 
@@ -177,7 +177,7 @@ fn is_child_of_fork() -> io::Result<bool> {
 
 /// In a fork: closes the files that `gocore-etcd` has opened itself, such as its connection to another watchdog. Those
 /// that it was started with are meant for the command; they lack the flag `FD_CLOEXEC`.
-fn close_ours(except: &[RawFd]) {
+fn close_own_fds(except: &[RawFd]) {
     for fd in (3..MAX_OWN_FD).filter(|fd| !except.contains(fd)) {
         // SAFETY: plain system calls. Nothing in this process uses or drops these descriptors after the fork.
         unsafe {
@@ -189,12 +189,12 @@ fn close_ours(except: &[RawFd]) {
 }
 
 /// Handles the death of the watchdog: kills the remaining processes, and returns the failure to report.
-fn died() -> Failure {
+fn handle_watchdog_death() -> Failure {
     tree::kill_all();
     Failure::new(failure::OTHER, "the process that watches the command was killed, so the command was killed too")
 }
 
-fn failed(error: &io::Error) -> Failure {
+fn watchdog_failure(error: &io::Error) -> Failure {
     Failure::new(failure::OTHER, format!("the process that watches the command: {error}"))
 }
 
@@ -203,12 +203,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_watchdog_that_was_killed_is_noticed_also_if_it_had_orders_left() {
+    async fn a_killed_watchdog_is_noticed_also_if_it_had_unread_requests() {
         let _children = tree::CHILDREN.lock().await;
-        for has_orders in [false, true] {
+        for has_requests in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
-            let mut watchdog = Forked(ours).connect().unwrap();
-            if has_orders {
+            let mut watchdog = ForkedWatchdog(ours).connect().unwrap();
+            if has_requests {
                 watchdog.kill().await.unwrap();
             }
             drop(theirs);

@@ -1,6 +1,7 @@
 //! Decides which processes get a signal that is passed on. It does no I/O; the time is a parameter.
 //!
-//! The command should get each signal once. In doubt it gets it twice, which is better than never.
+//! The command should get each signal once. In doubt it gets it twice, which is better than never. The witness is a
+//! process that shows whether a signal was sent to the whole process group; see [`super::witness`].
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;

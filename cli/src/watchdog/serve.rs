@@ -37,7 +37,7 @@ enum Event {
 }
 
 /// The command that runs.
-struct Running {
+struct RunningCommand {
     pid: i32,
     plan: Plan,
     status: i32,
@@ -50,7 +50,7 @@ struct Running {
 /// Handles requests until the connection is closed.
 pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> ! {
     let mask = block_all();
-    super::close_ours(&[socket.as_raw_fd(), witness.0.as_raw_fd()]);
+    super::close_own_fds(&[socket.as_raw_fd(), witness.0.as_raw_fd()]);
     let spawner = Spawner { mask, group: leave_group(), witness: Arc::new(witness) };
     // Otherwise the status of a command would be lost if this program was started with SIGCHLD ignored.
     // SAFETY: plain system call, without a handler.
@@ -107,7 +107,7 @@ fn handle_requests(
     spawner: &Spawner,
 ) {
     let (parent, mut relay) = (parent_id(), Relay::default());
-    let mut running: Option<Running> = None;
+    let mut running: Option<RunningCommand> = None;
     let mut is_closed = false;
     let mut report = |report: &Report| {
         // If the peer is gone, `Event::Closed` comes too.
@@ -125,7 +125,7 @@ fn handle_requests(
                 Ok(pid) => {
                     let plan = Plan::new(options.grace, held_until);
                     running =
-                        Some(Running { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_BACKOFF });
+                        Some(RunningCommand { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_BACKOFF });
                     let reaper = events.clone();
                     thread::spawn(move || reap(&reaper));
                 }
@@ -163,7 +163,7 @@ fn handle_requests(
 }
 
 /// Does what is due, and returns how long to wait for the next step.
-fn act(running: &mut Running) -> Duration {
+fn act(running: &mut RunningCommand) -> Duration {
     loop {
         match running.plan.next(plan::now()) {
             Step::Terminate => {

@@ -67,8 +67,8 @@ impl Spawner {
                 if libc::getppid() as u32 != parent {
                     libc::_exit(1);
                 }
-                // This process did not get the signals sent to the group before it joined, so the witness must forget
-                // them.
+                // This process did not get the signals sent to the group before it joined, so the witness, which
+                // records them, must forget them.
                 witness.clear();
                 set_mask(libc::SIG_SETMASK, &mask);
                 Ok(())

@@ -60,7 +60,7 @@ pub(super) fn kill_all() {
 fn descendants() -> Vec<i32> {
     let own = std::process::id() as i32;
     if let Some(parents) = parents() {
-        return below(own, &parents);
+        return descendants_in(own, &parents);
     }
     nearest_children(own, |pid| has_child(libc::P_PID, pid), || has_child(libc::P_ALL, 0))
 }
@@ -85,7 +85,7 @@ fn nearest_children(own: i32, is_child: impl Fn(i32) -> bool, has_children: impl
 
 /// The processes below another one. Empty without a list of the machine's processes.
 pub(crate) fn descendants_of(pid: i32) -> Vec<i32> {
-    below(pid, &parents().unwrap_or_default())
+    descendants_in(pid, &parents().unwrap_or_default())
 }
 
 fn has_child(kind: libc::idtype_t, pid: i32) -> bool {
@@ -97,7 +97,7 @@ fn has_child(kind: libc::idtype_t, pid: i32) -> bool {
 }
 
 /// The processes below `root`, parents first.
-fn below(root: i32, parents: &[(i32, i32)]) -> Vec<i32> {
+fn descendants_in(root: i32, parents: &[(i32, i32)]) -> Vec<i32> {
     let mut children = HashMap::<i32, Vec<i32>>::new();
     for (pid, parent) in parents {
         children.entry(*parent).or_default().push(*pid);
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn everything_below_a_process_is_found_and_nothing_else() {
         let parents = [(1, 0), (7, 1), (12, 10), (10, 7), (11, 10), (13, 12), (20, 1), (21, 20)];
-        assert_eq!(super::below(7, &parents), [10, 12, 11, 13]);
-        assert_eq!(super::below(13, &parents), [0_i32; 0]);
+        assert_eq!(super::descendants_in(7, &parents), [10, 12, 11, 13]);
+        assert_eq!(super::descendants_in(13, &parents), [0_i32; 0]);
     }
 }

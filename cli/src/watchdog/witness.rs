@@ -53,7 +53,7 @@ impl Witness {
 /// Answers until the watchdog has exited.
 pub(super) fn serve(mut socket: UnixStream) -> ! {
     block_all();
-    super::close_ours(&[socket.as_raw_fd()]);
+    super::close_own_fds(&[socket.as_raw_fd()]);
     let mut signal = [0];
     while socket.read_exact(&mut signal).is_ok() && socket.write_all(&[take_pending(signal[0].into()).into()]).is_ok() {
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::shell::{Job, Shell};
 
-fn parsed(text: &str) -> Value {
+fn parse_json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text:?}"))
 }
 
@@ -15,7 +15,7 @@ fn parsed(text: &str) -> Value {
 async fn a_healthy_etcd_passes_and_nothing_is_written() {
     let shell = Shell::open().await;
     let finished = shell.run(&["check", "--json"]).await;
-    let report = parsed(&finished.out);
+    let report = parse_json(&finished.out);
     let endpoint = &report["endpoints"][0];
     assert_eq!([&endpoint["is_leader"], &endpoint["problems"]], [&json!(true), &json!([])], "{finished:?}");
     assert!(endpoint["latency_ms"].is_number() && endpoint["clock_offset_s"].is_number(), "{report}");
@@ -32,7 +32,7 @@ async fn endpoints_of_a_cluster_without_the_majority_are_named_with_its_id() {
     for (count, expected) in [(2, &[true, true][..]), (3, &[true, false, false])] {
         let finished = shell.run(&["check", "--json", "--endpoints", &endpoints[..count].join(",")]).await;
         let is_named = |it: &Value| it["problems"].to_string().contains(it["cluster_id"].as_str().expect("an id"));
-        let named: Vec<_> = parsed(&finished.out)["endpoints"].as_array().unwrap().iter().map(is_named).collect();
+        let named: Vec<_> = parse_json(&finished.out)["endpoints"].as_array().unwrap().iter().map(is_named).collect();
         assert_eq!((finished.code, &named[..]), (1, expected), "{finished:?}");
     }
 }
@@ -44,7 +44,7 @@ async fn missing_permissions_are_named_and_a_wrong_password_is_77() {
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint());
     let shell = shell.set("ETCDCTL_USER", format!("{}:{}", auth.user, auth.password));
     let allowed = shell.run(&["check", "--prefix", "/go-core", "--json"]).await;
-    assert_eq!(parsed(&allowed.out)["denied"], json!([]), "{allowed:?}");
+    assert_eq!(parse_json(&allowed.out)["denied"], json!([]), "{allowed:?}");
     let denied = shell.run(&["check", "--prefix", "/go-core-2"]).await;
     assert!(denied.code == 1 && denied.out.contains("may not write /go-core-2/locks"), "{denied:?}");
     let denied = shell.run(&["lock", "a", "--prefix", "/go-core-2", "--", "echo", "started"]).await;
@@ -63,6 +63,6 @@ async fn missing_permissions_are_named_and_a_wrong_password_is_77() {
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.exited().await.code(), Some(3));
     let wrong = shell.set("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
-    assert!(parsed(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
+    assert!(parse_json(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");
 }

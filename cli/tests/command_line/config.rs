@@ -6,14 +6,14 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
-use crate::shell::{Finished, Shell};
+use crate::shell::{CommandOutput, Shell};
 
-fn done(finished: &Finished) {
+fn assert_success(finished: &CommandOutput) {
     assert_eq!(finished.code, 0, "{finished:?}");
 }
 
-/// The place that an error names.
-fn kept(finished: &Finished) -> &Path {
+/// The file in which `config edit` has kept the text, as its error names it.
+fn kept_file(finished: &CommandOutput) -> &Path {
     Path::new(finished.err.trim().rsplit_once("your text is in ").expect("a place").1)
 }
 
@@ -21,8 +21,8 @@ fn kept(finished: &Finished) -> &Path {
 async fn values_are_set_and_read() {
     let shell = Shell::open().await;
     assert_eq!(shell.run(&["config", "get", "app"]).await.code, 66);
-    done(&shell.run(&["config", "set", "app", "server.port", "8080"]).await);
-    done(&shell.run(&["config", "set", "app", "server.pin", "--text", "0123"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "server.port", "8080"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "server.pin", "--text", "0123"]).await);
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "server:\n  pin: \"0123\"\n  port: 8080\n");
     assert_eq!(shell.run(&["config", "get", "app", "Server.Pin"]).await.out, "0123\n");
     assert_eq!(
@@ -38,16 +38,16 @@ async fn a_file_is_compared_imported_exported_and_followed() {
     let folder = tempfile::tempdir().unwrap();
     let [old, new] = ["old.yaml", "new.yaml"].map(|name| folder.path().join(name).display().to_string());
     fs::write(&old, "a: 1 # one\nb: [secret, 2]\n").unwrap();
-    done(&shell.run(&["config", "import", "app", &old]).await);
+    assert_success(&shell.run(&["config", "import", "app", &old]).await);
     let mut watch = shell.start(&["config", "watch", "app"]);
     assert!(watch.line().await.ends_with("  a = 1"));
     assert!(watch.line().await.ends_with("  b = [\"secret\",2]"));
-    done(&shell.run(&["config", "diff", "app", &old]).await);
-    done(&shell.run(&["config", "export", "app", &new]).await);
+    assert_success(&shell.run(&["config", "diff", "app", &old]).await);
+    assert_success(&shell.run(&["config", "export", "app", &new]).await);
     fs::write(&new, fs::read_to_string(&new).unwrap().replace("a: 1", "a: 2")).unwrap();
     let diff = shell.run(&["config", "diff", "app", &new]).await;
     assert!(diff.code == 1 && diff.out.contains("\n-a: 1\n+a: 2\n"), "{diff:?}");
-    done(&shell.run(&["config", "import", "app", &new]).await);
+    assert_success(&shell.run(&["config", "import", "app", &new]).await);
     assert!(watch.line().await.ends_with("  a = 2"));
     fs::write(&new, "b: [secret").unwrap();
     let malformed = shell.run(&["config", "import", "app", &new]).await;
@@ -57,13 +57,13 @@ async fn a_file_is_compared_imported_exported_and_followed() {
 #[tokio::test]
 async fn an_exported_file_can_be_read_by_its_owner_only() {
     let shell = Shell::open().await;
-    done(&shell.run(&["config", "set", "app", "port", "1"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let folder = tempfile::tempdir().unwrap();
     let [file, link] = ["app.yaml", "link"].map(|name| folder.path().join(name));
     fs::write(&file, "a longer text than the new one").unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
     symlink(&file, &link).unwrap();
-    done(&shell.run(&["config", "export", "app", link.to_str().unwrap()]).await);
+    assert_success(&shell.run(&["config", "export", "app", link.to_str().unwrap()]).await);
     assert_eq!(fs::read_to_string(&file).unwrap(), "port: 1\n");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
@@ -75,7 +75,7 @@ async fn an_exported_file_can_be_read_by_its_owner_only() {
 #[tokio::test]
 async fn nothing_at_all_does_not_replace_a_configuration() {
     let shell = Shell::open().await.set("VISUAL", "");
-    done(&shell.run(&["config", "set", "app", "port", "1"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml");
     let import = ["config", "import", "app", file.to_str().unwrap()];
@@ -91,32 +91,32 @@ async fn nothing_at_all_does_not_replace_a_configuration() {
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no text was written, so none is kept");
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "port: 1\n");
     fs::write(&file, "{} # nothing\n").unwrap();
-    done(&shell.run(&import).await);
+    assert_success(&shell.run(&import).await);
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "{}\n");
 }
 
 #[tokio::test]
 async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
     let shell = Shell::open().await;
-    done(&shell.run(&["config", "set", "app", "port", "1"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let edit = async |shell: &Shell| shell.run(&["config", "edit", "app"]).await;
     let shell = shell.set("EDITOR", "sed -i s/1/2/").set("VISUAL", "");
-    done(&edit(&shell).await);
+    assert_success(&edit(&shell).await);
     assert_eq!(shell.run(&["config", "get", "app", "port"]).await.out, "2\n");
 
     let meanwhile = format!("{} config set app other 3; sed -i s/2/4/", env!("CARGO_BIN_EXE_gocore-etcd"));
     let shell = shell.set("EDITOR", meanwhile);
     let refused = edit(&shell).await;
     assert_eq!((refused.code, refused.err.lines().count()), (75, 1), "{refused:?}");
-    assert_eq!(fs::read_to_string(kept(&refused)).unwrap(), "port: 4\n");
-    fs::remove_file(kept(&refused)).unwrap();
+    assert_eq!(fs::read_to_string(kept_file(&refused)).unwrap(), "port: 4\n");
+    fs::remove_file(kept_file(&refused)).unwrap();
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "other: 3\nport: 2\n");
 
     let shell = shell.set("EDITOR", "sed -i s/2/[/");
     let malformed = edit(&shell).await;
     assert_eq!(malformed.code, 65, "{malformed:?}");
-    assert_eq!(fs::read_to_string(kept(&malformed)).unwrap(), "other: 3\nport: [\n");
-    fs::remove_file(kept(&malformed)).unwrap();
+    assert_eq!(fs::read_to_string(kept_file(&malformed)).unwrap(), "other: 3\nport: [\n");
+    fs::remove_file(kept_file(&malformed)).unwrap();
 }
 
 #[tokio::test]
@@ -129,9 +129,9 @@ async fn values_stay_as_they_were_written_in_every_command() {
     fs::write(&file, utf16).unwrap();
     let import = shell.run(&["config", "import", "app", &file]).await;
     assert!(import.code == 0 && import.err.contains("line 5, column 1: a second document"), "{import:?}");
-    done(&shell.run(&["config", "diff", "app", &file]).await);
-    done(&shell.run(&["config", "edit", "app"]).await);
-    done(&shell.run(&["config", "set", "app", "zips.1", "00501"]).await);
+    assert_success(&shell.run(&["config", "diff", "app", &file]).await);
+    assert_success(&shell.run(&["config", "edit", "app"]).await);
+    assert_success(&shell.run(&["config", "set", "app", "zips.1", "00501"]).await);
     let changed = yaml.replace("80", "81").replace("01234", "01234, 00501");
     assert_eq!(shell.run(&["config", "export", "app", "-"]).await.out, changed);
     assert_eq!(shell.run(&["config", "get", "app", "version"]).await.out, "1.10\n");
@@ -153,10 +153,10 @@ async fn set_and_unset_change_one_value_and_destroy_nothing() {
     for (path, code) in [("servers.port", 64), ("servers.3", 64), ("b.d.e", 64), ("a.0", 65), ("b", 65)] {
         assert_eq!(run(&["set", "app", path, "1"]).await.code, code, "{path}");
     }
-    done(&run(&["set", "app", "a", "#alerts"]).await);
+    assert_success(&run(&["set", "app", "a", "#alerts"]).await);
     assert!(run(&["get", "app"]).await.err.contains("b.c"), "the other malformed value is still there");
-    done(&run(&["unset", "app", "b.c"]).await);
-    done(&run(&["unset", "app", "servers.1"]).await);
+    assert_success(&run(&["unset", "app", "b.c"]).await);
+    assert_success(&run(&["unset", "app", "servers.1"]).await);
     assert_eq!(run(&["unset", "app", "servers.1"]).await.code, 66);
     let get = run(&["get", "app", "--json"]).await;
     assert_eq!(get.out.trim(), r##"{"a":"#alerts","b":{"d":1},"servers":[{"port":81}],"tagged":"db"}"##);
@@ -181,10 +181,10 @@ async fn set_protects_a_malformed_value_as_any_other_and_keeps_its_names() {
         let refused = set(path, value).await;
         assert!(refused.code == 64 && refused.err.contains(why), "{refused:?}");
     }
-    done(&set("log.org.app", "error").await);
-    done(&set("db", "{user: u, password: p}").await);
+    assert_success(&set("log.org.app", "error").await);
+    assert_success(&set("db", "{user: u, password: p}").await);
     assert_eq!(shell.run(&["config", "get", "app"]).await.code, 65, "the last malformed value has stayed");
-    done(&set("max_conns", "2").await);
+    assert_success(&set("max_conns", "2").await);
     let expected = r#"{"db":{"password":"p","user":"u"},"log":{"org.app":"error"},"max_conns":2}"#;
     assert_eq!(shell.run(&["config", "get", "app", "--json"]).await.out.trim(), expected);
 }
@@ -205,7 +205,7 @@ async fn delete_takes_a_nested_configuration_only_if_asked_to() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
     for name in ["app", "app/eu", "apple"] {
-        done(&run(&["set", name, "port", "1", "--allow-nested-name"]).await);
+        assert_success(&run(&["set", name, "port", "1", "--allow-nested-name"]).await);
     }
     let names = async || {
         let list: Vec<serde_json::Value> = serde_json::from_str(&run(&["list", "--json"]).await.out).unwrap();
@@ -214,23 +214,23 @@ async fn delete_takes_a_nested_configuration_only_if_asked_to() {
     let refused = run(&["delete", "app"]).await;
     assert!(refused.code == 64 && refused.err.contains("eu/port"), "{refused:?}");
     assert_eq!(names().await, ["app 2", "apple 1"]);
-    done(&run(&["delete", "app", "--keep-nested"]).await);
+    assert_success(&run(&["delete", "app", "--keep-nested"]).await);
     assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\n");
-    done(&run(&["delete", "app", "--recursive"]).await);
+    assert_success(&run(&["delete", "app", "--recursive"]).await);
     assert_eq!(names().await, ["apple 1"]);
-    done(&run(&["delete", "apple"]).await);
+    assert_success(&run(&["delete", "apple"]).await);
     assert_eq!(run(&["delete", "apple"]).await.code, 66);
 }
 
 #[tokio::test]
-async fn what_a_slip_would_lose_is_refused_or_named() {
+async fn what_a_mistake_would_lose_is_refused_or_named() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
-    done(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
-    for slip in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]] {
-        assert_eq!(run(slip).await.code, 64, "{slip:?}");
+    assert_success(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
+    for mistake in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]] {
+        assert_eq!(run(mistake).await.code, 64, "{mistake:?}");
     }
-    done(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);
+    assert_success(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
     fs::write(&file, "a: 1\na: 2\n").unwrap();
@@ -248,9 +248,9 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
     fs::write(&file, "labels: {a: 1}\n").unwrap();
-    done(&run(&["set", "app/eu", "port", "1", "--allow-nested-name"]).await);
+    assert_success(&run(&["set", "app/eu", "port", "1", "--allow-nested-name"]).await);
     // The key `labels.k8s.io/app` without a comment, as the Go package writes it. It is a value of `app`.
-    done(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
+    assert_success(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
 
     let dry_run = run(&["import", "app", &file, "--dry-run"]).await;
     assert!(
@@ -261,16 +261,16 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     assert!(import.code == 0 && import.err.contains("--recursive"), "{import:?}");
     assert!(import.err.contains("labels.k8s.io/app were changed or deleted"), "{import:?}");
     assert_eq!(run(&["get", "app"]).await.out, "eu/port: 1\nlabels:\n  a: 1\n");
-    done(&run(&["diff", "app", &file]).await);
+    assert_success(&run(&["diff", "app", &file]).await);
 
     let exported = folder.path().join("exported.yaml").display().to_string();
-    done(&run(&["export", "app", &exported]).await);
-    done(&run(&["set", "app/eu", "port", "2", "--allow-nested-name"]).await);
+    assert_success(&run(&["export", "app", &exported]).await);
+    assert_success(&run(&["set", "app/eu", "port", "2", "--allow-nested-name"]).await);
     let import = run(&["import", "app", &exported]).await;
     assert!(import.err.contains("eu/port were changed or deleted"), "{import:?}");
 
     assert!(run(&["import", "app", &file, "--recursive", "--dry-run"]).await.out.contains("-eu/port: 1\n"));
-    done(&run(&["import", "app", &file, "--recursive"]).await);
+    assert_success(&run(&["import", "app", &file, "--recursive"]).await);
     assert_eq!(run(&["get", "app"]).await.out, "labels:\n  a: 1\n");
 }
 
@@ -278,7 +278,7 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
 async fn json_output_names_the_values_whose_written_form_it_changes() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
-    done(&run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await);
+    assert_success(&run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await);
     let named = async |arguments: &[&str]| {
         let get = run(&[&["get", "app"], arguments].concat()).await;
         assert!(get.code == 0 && !get.err.contains("1234"), "{get:?}");

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::shell::Shell;
 
-async fn listed(shell: &Shell, command: &str) -> Value {
+async fn run_json(shell: &Shell, command: &str) -> Value {
     serde_json::from_str(&shell.run(&[command, "--json"]).await.out).unwrap()
 }
 
@@ -18,7 +18,7 @@ async fn of_three_hosts_one_runs_the_command_and_the_others_are_silent() {
     let hosts = <[_; 3]>::from(tokio::join!(host(), host(), host()));
     assert!(hosts.iter().all(|host| host.code == 0 && host.err.is_empty()), "{hosts:?}");
     assert_eq!(hosts.map(|host| host.out).concat(), "2024-10-04T00:00:00Z\n");
-    let job = &listed(&shell, "jobs").await[0];
+    let job = &run_json(&shell, "jobs").await[0];
     assert_eq!([&job["name"], &job["due"], &job["state"]], ["a", "2024-10-04T00:00:00Z", "succeeded"]);
     assert!(job["duration"].is_number(), "{job}");
 }
@@ -71,6 +71,6 @@ async fn a_lock_is_shared_with_readers_or_up_to_a_limit() {
             );
         }
     }
-    let locks = listed(&shell, "locks").await;
+    let locks = run_json(&shell, "locks").await;
     assert_eq!(json!([locks[0]["shared"], locks[1]["state"], locks[1]["limit"]]), json!([true, "held", 2]));
 }

@@ -9,7 +9,7 @@ use crate::shell::Shell;
 
 const TTL: Duration = Duration::from_secs(10);
 
-fn parsed(text: &str) -> Value {
+fn parse_json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text:?}"))
 }
 
@@ -21,7 +21,7 @@ async fn services_and_their_instances_are_listed_and_followed() {
     assert_eq!(shell.run(&["services"]).await.out, "SERVICE\napi\n");
     let table = shell.run(&["discover", "api"]).await.out;
     assert_eq!(table, "ID   ADDRESS      METADATA\none  10.0.0.1:80  zone=a\n");
-    let json = parsed(&shell.run(&["discover", "api", "--json"]).await.out);
+    let json = parse_json(&shell.run(&["discover", "api", "--json"]).await.out);
     assert_eq!(json[0]["metadata"]["zone"], "a");
 
     let mut watch = shell.start(&["discover", "api", "--watch"]);
@@ -39,7 +39,7 @@ async fn locks_shows_who_holds_and_who_waits_and_on_which_host() {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
     let locks =
         gocore_etcd_tests::eventually(gocore_etcd_tests::fixtures::WAIT_TIMEOUT, "two contenders", async || {
-            let locks = parsed(&shell.run(&["locks", "--json"]).await.out);
+            let locks = parse_json(&shell.run(&["locks", "--json"]).await.out);
             (locks.as_array()?.len() == 2).then_some(locks)
         });
     let locks = locks.await;

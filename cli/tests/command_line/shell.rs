@@ -24,7 +24,7 @@ pub(crate) struct Shell {
 
 /// What a finished command has printed, and its exit code.
 #[derive(Debug)]
-pub(crate) struct Finished {
+pub(crate) struct CommandOutput {
     pub(crate) code: i32,
     pub(crate) out: String,
     pub(crate) err: String,
@@ -81,10 +81,10 @@ impl Shell {
     }
 
     /// Runs `gocore-etcd` until it exits.
-    pub(crate) async fn run(&self, arguments: &[&str]) -> Finished {
+    pub(crate) async fn run(&self, arguments: &[&str]) -> CommandOutput {
         let output = timeout(WAIT_TIMEOUT, self.command(arguments).output()).await;
         let output = output.unwrap_or_else(|_| panic!("{arguments:?} does not exit")).expect("it starts");
-        Finished {
+        CommandOutput {
             code: output.status.code().expect("an exit code"),
             out: String::from_utf8(output.stdout).expect("UTF-8"),
             err: String::from_utf8(output.stderr).expect("UTF-8"),
@@ -112,7 +112,8 @@ impl Shell {
     }
 }
 
-/// The children of a process, the oldest first. Those of `gocore-etcd` are its watchdog and its witness.
+/// The children of a process, the oldest first. Those of `gocore-etcd` are its watchdog and its witness, the process
+/// that detects signals to the whole process group.
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).expect("it runs");
     children.split_whitespace().map(|child| child.parse().expect("a process id")).collect()

@@ -55,7 +55,7 @@ async fn after_ctrl_c_the_program_terminates_by_sigint_unless_the_command_has_ha
 #[tokio::test]
 async fn a_signal_for_each_process_of_the_program_reaches_the_command() {
     let shell = Shell::open().await;
-    // 0 is `gocore-etcd`, 1 the watchdog, 2 the witness.
+    // 0 is `gocore-etcd`, 1 the watchdog, 2 the witness (the process that detects signals to the group).
     for order in [&[0, 1, 2][..], &[2, 1, 0], &[2, 0, 1], &[1, 0], &[1]] {
         for signal in [libc::SIGTERM, libc::SIGHUP] {
             let mut job = shell.start(&["lock", "a", "--", "sh", "-c", SLEEP]);

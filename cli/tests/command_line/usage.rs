@@ -2,7 +2,7 @@
 
 use crate::shell::Shell;
 
-async fn refused(shell: &Shell, arguments: &[&str], code: i32, why: &str) {
+async fn assert_refused(shell: &Shell, arguments: &[&str], code: i32, why: &str) {
     let finished = shell.run(arguments).await;
     assert_eq!((finished.code, finished.out.as_str()), (code, ""), "{arguments:?}: {finished:?}");
     assert!(finished.err.starts_with("gocore-etcd: ") && finished.err.contains(why), "{arguments:?}: {finished:?}");
@@ -27,20 +27,20 @@ async fn wrong_usage_is_one_line_and_64() {
         (&["leader", "//"], "key: "),
         (&["register", "api", "a/b", "10.0.0.1:80", "--check", &passes, "--", "echo", "started"], "id"),
     ] {
-        refused(&shell, arguments, 64, why).await;
+        assert_refused(&shell, arguments, 64, why).await;
     }
 }
 
 #[tokio::test]
 async fn a_variable_of_etcdctl_without_an_equivalent_is_named() {
     let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true");
-    refused(&shell, &["locks"], 64, "ETCDCTL_INSECURE_SKIP_TLS_VERIFY").await;
+    assert_refused(&shell, &["locks"], 64, "ETCDCTL_INSECURE_SKIP_TLS_VERIFY").await;
     for off in ["0", "false", "FALSE"] {
         let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", off);
         assert_eq!(shell.run(&["locks"]).await.code, 0, "{off}");
     }
     let shell = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "soon");
-    refused(&shell, &["locks"], 64, "ETCDCTL_DIAL_TIMEOUT").await;
+    assert_refused(&shell, &["locks"], 64, "ETCDCTL_DIAL_TIMEOUT").await;
 }
 
 #[tokio::test]
@@ -50,15 +50,15 @@ async fn an_etcd_that_is_unavailable_is_69_and_no_command_starts() {
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", socket.local_addr().unwrap().to_string());
     let shell = shell.set("ETCDCTL_DIAL_TIMEOUT", "300ms");
-    refused(&shell, &["locks"], 69, "refused").await;
-    refused(&shell, &["lock", "a", "--", "echo", "started"], 69, "refused").await;
+    assert_refused(&shell, &["locks"], 69, "refused").await;
+    assert_refused(&shell, &["lock", "a", "--", "echo", "started"], 69, "refused").await;
 }
 
 #[tokio::test]
 async fn a_command_that_cannot_start_exits_as_in_a_shell() {
     let shell = Shell::open().await;
-    refused(&shell, &["lock", "a", "--", "/missing/program"], 127, "/missing/program: command not found").await;
-    refused(&shell, &["lock", "a", "--", "/etc/passwd"], 126, "/etc/passwd: cannot be started").await;
+    assert_refused(&shell, &["lock", "a", "--", "/missing/program"], 127, "/missing/program: command not found").await;
+    assert_refused(&shell, &["lock", "a", "--", "/etc/passwd"], 126, "/etc/passwd: cannot be started").await;
     assert_eq!(shell.run(&["--json", "locks"]).await.out, "[]\n");
 }
 

@@ -1,7 +1,7 @@
 //! A source that a program in C, C++ or Python implements.
 //!
-//! The runtime never calls into another language. So each load and each save is a [`SourceRequest`], which that language
-//! takes from a stream on a thread of its own, and answers.
+//! The runtime never calls into another language. So each load and each save is a [`SourceRequest`], which that
+//! language takes from a stream on a thread of its own, and answers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -90,7 +90,8 @@ impl SourceRequest {
         self.reply.is_closed()
     }
 
-    /// Answers with the loaded document, with any document after a save, or with the kind of the failure and its reason.
+    /// Answers with the loaded document, with any document after a save, or with the kind of the failure and its
+    /// reason.
     pub fn reply(self, result: Result<Document, (ErrorKind, String)>) {
         let op = op_of(self.document.as_ref());
         let result = result.map_err(|(kind, why)| {
@@ -130,19 +131,19 @@ impl CustomSource {
     async fn call(&self, document: Option<Document>) -> Result<Document> {
         let (op, saves) = (op_of(document.as_ref()), document.is_some());
         let (reply, replied) = oneshot::channel();
-        let asking = async {
+        let request = async {
             self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
             Some(match (replied.await.ok()?, &self.0.options.trigger) {
                 (Ok(document), Some(trigger)) if !saves => Ok(with_texts_of(document, trigger.as_ref()).await),
                 (answer, _) => answer,
             })
         };
-        let answer = match Deadline::after(self.0.options.timeout).limit(asking).await {
+        let answer = match Deadline::after(self.0.options.timeout).limit(request).await {
             Ok(Some(answer)) => answer,
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
         };
-        // The manager would take a revision for the promise of conditional saves.
+        // With a revision, the manager would assume that the source supports conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
             let maybe_applied = saves && error.is_retryable();
             error.with_key(self.name()).with_maybe_applied(maybe_applied)
@@ -156,8 +157,8 @@ impl CustomSource {
     }
 }
 
-/// A program that converts the document of `original` passes on plain values, such as 668 for `01234`. This restores how
-/// the unchanged ones were written.
+/// A program that converts the document of `original` passes on plain values, such as 668 for `01234`. This restores
+/// how the unchanged ones were written.
 async fn with_texts_of(document: Document, original: &dyn Source) -> Document {
     // The program may be able to read what `original` cannot, such as an encrypted file.
     let Ok(original) = original.load().await else { return document };
@@ -233,8 +234,8 @@ struct Poller {
     source: CustomSource,
     trigger: Option<Box<dyn SourceWatch>>,
     notified: watch::Receiver<()>,
-    /// What was reported last, and the number of other uses of the source before it. After another use, the consumer may
-    /// know a different document, so the same outcome is reported again.
+    /// What was reported last, and the number of other uses of the source before it. After another use, the consumer
+    /// may know a different document, so the same outcome is reported again.
     reported: Option<(Outcome, u64)>,
     /// The last document that was reported.
     values: Document,

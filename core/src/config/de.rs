@@ -192,12 +192,12 @@ impl<'de> Deserializer<'de> for Node<'de> {
     }
 
     fn deserialize_i64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
-        let whole = match self.kind {
-            Kind::Text(text) => number::whole(text),
-            Kind::Float(value) => number::whole_float(value),
+        let integer = match self.kind {
+            Kind::Text(text) => number::integer(text),
+            Kind::Float(value) => number::integer_from_float(value),
             _ => return self.deserialize_any(visitor),
         };
-        match whole {
+        match integer {
             Some(Value::Int(value)) => visitor.visit_i64(value),
             Some(Value::Uint(value)) => visitor.visit_u64(value),
             _ => Err(self.mismatch(&visitor)),

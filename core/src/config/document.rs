@@ -148,7 +148,7 @@ impl Document {
     }
 
     /// None if the text is neither a map nor empty.
-    pub(super) fn from_parsed(parsed: yaml::Parsed) -> Option<Self> {
+    pub(super) fn from_parsed(parsed: yaml::ParsedYaml) -> Option<Self> {
         let document = match parsed.value {
             RawValue::Map(root) => Self::from_raw(root),
             RawValue::Scalar { value: Value::Null, .. } => Self::default(),

@@ -15,7 +15,7 @@ pub fn parse_duration(text: &str) -> Option<i128> {
     loop {
         let (number, after) = rest.split_at(rest.find(|c| !is_number(c))?);
         let (unit, after) = after.split_at(after.find(is_number).unwrap_or(after.len()));
-        total = total.checked_add(scaled(number, nanoseconds_of(unit)?)?)?;
+        total = total.checked_add(to_nanoseconds(number, nanoseconds_of(unit)?)?)?;
         rest = after;
         if rest.is_empty() {
             let total = i128::try_from(total).ok()?;
@@ -38,7 +38,7 @@ fn nanoseconds_of(unit: &str) -> Option<u128> {
 }
 
 /// A decimal number times a unit. Fractions of a nanosecond are dropped.
-fn scaled(number: &str, unit: u128) -> Option<u128> {
+fn to_nanoseconds(number: &str, unit: u128) -> Option<u128> {
     const MAX_FRACTION_DIGITS: usize = 20;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if fraction.contains('.') || (whole.is_empty() && fraction.is_empty()) {

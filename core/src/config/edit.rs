@@ -4,7 +4,7 @@ mod lists;
 
 use std::sync::Arc;
 
-use self::lists::{Ambiguous, ListChange, WrittenMaps, hide_unknown_fields};
+use self::lists::{AmbiguousChange, ListChange, WrittenMaps, hide_unknown_fields};
 use super::change::{Change, difference, set};
 use super::letter_case::fold;
 use super::value::{Map, Value};
@@ -93,14 +93,14 @@ impl Edit {
             }
             let was_read = self.known.is_some() && find(&self.foreign, path).is_none();
             let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
-            let value = value.map_err(|Ambiguous| refused_list(path, AMBIGUOUS))?;
+            let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &place, value.as_ref());
         }
         Ok(difference(stored, &wanted))
     }
 
-    /// Refuses the change of a list that the program has from another layer, if it would store values of that layer or lose
-    /// the stored items that the layer hides.
+    /// Refuses the change of a list that the program has from another layer, if it would store values of that layer or
+    /// lose the stored items that the layer hides.
     fn check_foreign_list(&self, leaf: &LeafEdit) -> Result<()> {
         let Change { path, value } = &leaf.change;
         if find(&self.foreign, path).is_none() {
@@ -141,7 +141,7 @@ fn with_unknown_fields(
     leaf: &LeafEdit,
     stored: Option<&Value>,
     written: &WrittenMaps,
-) -> Result<Option<Value>, Ambiguous> {
+) -> Result<Option<Value>, AmbiguousChange> {
     match (&leaf.change.value, stored) {
         (Some(Value::List(items)), Some(Value::List(stored))) if items != stored => {
             merged_list(ListChange { items, before: &leaf.items_before, stored }, written).map(Some)
@@ -150,7 +150,7 @@ fn with_unknown_fields(
     }
 }
 
-fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, Ambiguous> {
+fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, AmbiguousChange> {
     let Some(origins) = change.origins(written)? else { return Ok(change.items.to_vec().into()) };
     let merged = |(item, origin): (&Value, Option<usize>)| match origin {
         Some(at) => merged_item(item, &change.before[at], &change.stored[at], written),
@@ -160,7 +160,7 @@ fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, A
 }
 
 /// Applies the difference between `before` and `item` to `stored`.
-fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMaps) -> Result<Value, Ambiguous> {
+fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMaps) -> Result<Value, AmbiguousChange> {
     match (item, before, stored) {
         _ if item == before => Ok(stored.clone()),
         (Value::List(items), Value::List(before), Value::List(stored)) => {
@@ -170,7 +170,7 @@ fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMa
             let mut merged = stored.clone();
             for leaf in leaf_edits(before, item) {
                 if leaf.replaces_other_spelling(before, item, stored) {
-                    return Err(Ambiguous);
+                    return Err(AmbiguousChange);
                 }
                 let (place, now) = locate(stored, &leaf.change.path, leaf.is_new);
                 set(&mut merged, &place, with_unknown_fields(&leaf, now, written)?.as_ref());
@@ -222,8 +222,8 @@ fn add_leaf_edits(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, f
     }
 }
 
-/// Where a value of the program is or belongs in a stored document, and what is there. A new entry is put in the map that
-/// the program means, in the program's spelling.
+/// Where a value of the program is or belongs in a stored document, and what is there. A new entry is put in the map
+/// that the program means, in the program's spelling.
 fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool) -> (Vec<String>, Option<&'a Value>) {
     if !is_new && let Some((place, value)) = find(stored, path) {
         return (place, Some(value));
@@ -268,17 +268,18 @@ fn find_similar<'a>(map: &'a Map, path: &str, place: &mut Vec<String>) -> Option
 }
 
 /// The leaves of `wanted`, without those that only repeat `upper`, the layers above the stored document.
-pub(super) fn own(wanted: &Map, before: &Map, upper: &Map) -> Map {
+pub(super) fn own_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
     let mut found = Map::new();
     for (key, value) in wanted {
         let value = match (value, upper.get(key)) {
             (Value::Map(wanted), Some(Value::Map(upper))) if !wanted.is_empty() => {
-                match own(wanted, below(before, key), upper) {
+                match own_values(wanted, child_map(before, key), upper) {
                     own if own.is_empty() => continue,
                     own => Value::Map(own),
                 }
             }
-            // The program may have converted a string such as "8080" to a number, so its previous value is compared too.
+            // The program may have converted a string such as "8080" to a number, so its previous value is compared
+            // too.
             (value, Some(upper)) if value == upper || before.get(key) == Some(value) => continue,
             (value, _) => value.clone(),
         };
@@ -296,7 +297,7 @@ pub(super) fn without(document: &Map, defaults: &Map) -> Map {
     found
 }
 
-fn below<'a>(map: &'a Map, key: &str) -> &'a Map {
+fn child_map<'a>(map: &'a Map, key: &str) -> &'a Map {
     static NOTHING: Map = Map::new();
     map.get(key).and_then(Value::as_map).unwrap_or(&NOTHING)
 }

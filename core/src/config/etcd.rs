@@ -1,7 +1,8 @@
 //! Configuration documents in etcd.
 //!
-//! Every value of the document has a key of its own. For example, `{server: {port: 8080}}` in the configuration `billing`
-//! is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the same layout.
+//! Every value of the document has a key of its own. For example, `{server: {port: 8080}}` in the configuration
+//! `billing` is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the
+//! same layout.
 //!
 //! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction
 //! of a save, and `tracker.rs` decides what a watch reports. None of them does any I/O. `known.rs` remembers what is
@@ -16,8 +17,8 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt};
 
 use self::history::Recorder;
-use self::known::Known;
-use self::leaves::Stored;
+use self::known::KnownState;
+use self::leaves::StoredState;
 use super::document::Document;
 use super::source::{Source, SourceWatch, name_or_default};
 use crate::cache::{Answer, CacheFallback, Cached};
@@ -61,7 +62,7 @@ pub struct EtcdSource {
     /// What all keys of the configuration start with, including the last slash.
     prefix: Arc<str>,
     timeout: Option<Duration>,
-    known: Arc<Known>,
+    known: Arc<KnownState>,
     recorder: Recorder,
 }
 
@@ -104,7 +105,7 @@ impl Client {
         }
         let prefix = self.keyspace().config(name);
         let prefix: Arc<str> = prefix.into();
-        let known = Known::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
+        let known = KnownState::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
         let recorder = Recorder::new(self.keyspace(), name);
         Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known, recorder })
     }
@@ -120,17 +121,18 @@ impl EtcdSource {
 
     /// Reads the document. Sends at most one request per 1,000 values; all values are from the same revision.
     ///
-    /// The Go package saves with two requests, and between them nothing is stored. Before acting on NotFound, for example
-    /// by saving defaults, wait a second and load again.
+    /// The Go package saves with two requests, and between them nothing is stored. Before acting on NotFound, for
+    /// example by saving defaults, wait a second and load again.
     ///
-    /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, and neither has this source had
-    /// one before, this returns the last known document from the client's [`cache_dir`](crate::ClientConfig::cache_dir),
-    /// if it is there. That is never older than one that this client has read or saved, and may be NotFound. A warning in
-    /// a warning is logged. Save such a document with [`EtcdSource::save_if`] and its revision:
-    /// [`EtcdSource::save`] would overwrite what is newer in etcd.
+    /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, and neither has this source
+    /// had one before, this returns the last known document from the client's
+    /// [`cache_dir`](crate::ClientConfig::cache_dir), if it is there. That is never older than one that this client has
+    /// read or saved, and may be NotFound. A warning is logged. Save such a document with [`EtcdSource::save_if`] and
+    /// its revision: [`EtcdSource::save`] would overwrite what is newer in etcd.
     ///
     /// # Errors
-    /// NotFound if nothing is stored. Malformed if a value is not valid YAML; the error contains its key, line and column.
+    /// NotFound if nothing is stored. Malformed if a value is not valid YAML; the error contains its key, line and
+    /// column.
     ///
     /// # Cancel safety
     /// Safe: it only reads.
@@ -144,7 +146,7 @@ impl EtcdSource {
                 let mut fallback = self.known.cache.fallback();
                 let answer = fallback.or_cached(reading).await;
                 if let Ok(Answer::Cached(_)) = answer {
-                    self.read_on(fallback);
+                    self.read_in_background(fallback);
                 }
                 answer
             }
@@ -155,7 +157,7 @@ impl EtcdSource {
                 (stored, None)
             }
             Answer::Cached(Cached { snapshot, age }) => {
-                (Stored::read(&self.prefix, snapshot.revision, &snapshot.kvs), Some(age))
+                (StoredState::read(&self.prefix, snapshot.revision, &snapshot.kvs), Some(age))
             }
         };
         let document = stored.document(OP, &self.prefix)?;
@@ -166,9 +168,9 @@ impl EtcdSource {
         document.map(|document| document.with_age(age)).ok_or_else(not_found)
     }
 
-    /// Reads in the background after a load has returned the last known document. Otherwise, each load would return that
-    /// again while etcd answers, but too late for the cache. Does not keep the client alive.
-    fn read_on(&self, mut fallback: CacheFallback) {
+    /// Reads in the background after a load has returned the last known document. Otherwise, each load would return
+    /// that again while etcd answers, but too late for the cache. Does not keep the client alive.
+    fn read_in_background(&self, mut fallback: CacheFallback) {
         if self.known.is_reading.swap(true, Ordering::Relaxed) {
             return;
         }
@@ -229,7 +231,7 @@ impl Source for EtcdSource {
     }
 
     fn managed(&self) -> Option<Arc<dyn Source>> {
-        let known = Known::new(Arc::clone(&self.prefix), self.known.cache.managed(), true);
+        let known = KnownState::new(Arc::clone(&self.prefix), self.known.cache.managed(), true);
         Some(Arc::new(Self { known, ..self.clone() }))
     }
 
@@ -240,7 +242,7 @@ impl Source for EtcdSource {
     fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
         async move {
             let Cached { snapshot, age } = self.known.cache.last_accepted(after_an_answer).await?;
-            let stored = Stored::read(&self.prefix, snapshot.revision, &snapshot.kvs);
+            let stored = StoredState::read(&self.prefix, snapshot.revision, &snapshot.kvs);
             Some(stored.document("config.load", &self.prefix).ok()?.unwrap_or_default().with_age(Some(age)))
         }
         .boxed()
@@ -248,11 +250,11 @@ impl Source for EtcdSource {
 }
 
 /// Reads all values as of `revision`; 0 means the current one.
-async fn read(kv: &KvClient, prefix: &str, revision: i64) -> Result<Stored> {
+async fn read(kv: &KvClient, prefix: &str, revision: i64) -> Result<StoredState> {
     let mut reads = 1;
     loop {
         match kv.list_all(Range::prefix(prefix).at_revision(revision)).await {
-            Ok(listing) => return Ok(Stored::read(prefix, listing.revision, &listing.kvs)),
+            Ok(listing) => return Ok(StoredState::read(prefix, listing.revision, &listing.kvs)),
             Err(error) if error.kind() == ErrorKind::Compacted && revision == 0 && reads < MAX_READS => reads += 1,
             Err(error) => return Err(error),
         }

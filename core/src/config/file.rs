@@ -4,7 +4,7 @@
 //! - `text`: decodes the bytes of a file to text: UTF-8, UTF-16, and some letters of old code pages
 //! - `update`: changes the newest content; `save`: replaces a file atomically
 //! - `links`: finds the symbolic links on a path; `notifications`: receives the system's notifications of changes
-//! - `watch`: decides when to read the file, and what has changed
+//! - `file_watch`: decides when to read the file, and what has changed
 
 mod file_watch;
 mod links;
@@ -88,7 +88,7 @@ impl FileSource {
         op: &'static str,
         work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.start(work).await.unwrap_or_else(|error| Err(unfinished(op, error)))
+        self.start(work).await.unwrap_or_else(|error| Err(join_error(op, error)))
     }
 
     /// As [`FileSource::blocking`], without waiting for the result.
@@ -96,13 +96,13 @@ impl FileSource {
         &self,
         work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> JoinHandle<Result<T>> {
-        let place = Arc::clone(&self.0);
-        tokio::task::spawn_blocking(move || work(&place))
+        let file_state = Arc::clone(&self.0);
+        tokio::task::spawn_blocking(move || work(&file_state))
     }
 }
 
 /// The error for a blocking task that panicked or was cancelled.
-fn unfinished(op: &'static str, error: JoinError) -> Error {
+fn join_error(op: &'static str, error: JoinError) -> Error {
     match error.is_panic() {
         true => Error::new(ErrorKind::Internal, op).with_source(error),
         false => Error::new(ErrorKind::Closed, op).with_detail("the runtime has ended"),
@@ -115,33 +115,33 @@ impl Source for FileSource {
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
-        self.blocking(LOAD, |place| {
-            let bytes = place.read().inspect_err(|_| place.warn_of_another_ending())?;
-            place.parse(&bytes)
+        self.blocking(LOAD, |file_state| {
+            let bytes = file_state.read().inspect_err(|_| file_state.warn_of_another_extension())?;
+            file_state.parse(&bytes)
         })
         .boxed()
     }
 
     fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
         let document = document.clone();
-        self.blocking(SAVE, move |place| place.save(&document)).map_ok(|_| 0).boxed()
+        self.blocking(SAVE, move |file_state| file_state.save(&document)).map_ok(|_| 0).boxed()
     }
 
     fn save_if<'a>(&'a self, document: &'a Document, revision: i64) -> BoxFuture<'a, Result<i64>> {
         let document = document.clone();
-        self.blocking(SAVE, move |place| {
+        self.blocking(SAVE, move |file_state| {
             if revision != 0 {
-                let error = place.error(SAVE, ErrorKind::Unsupported);
+                let error = file_state.error(SAVE, ErrorKind::Unsupported);
                 return Err(error.with_detail("a file has no revisions"));
             }
-            place.create(&document).map(|_| 0)
+            file_state.create(&document).map(|_| 0)
         })
         .boxed()
     }
 
     fn edit<'a>(&'a self, edit: &'a Edit) -> Option<BoxFuture<'a, Result<Document>>> {
         let edit = edit.clone();
-        Some(self.blocking(SAVE, move |place| place.edit(&edit)).boxed())
+        Some(self.blocking(SAVE, move |file_state| file_state.edit(&edit)).boxed())
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
@@ -154,7 +154,7 @@ impl FileState {
         Error::new(kind, op).with_key(&self.shown)
     }
 
-    fn failed(&self, op: &'static str, error: io::Error) -> Error {
+    fn io_error(&self, op: &'static str, error: io::Error) -> Error {
         let kind = match error.kind() {
             io::ErrorKind::NotFound => ErrorKind::NotFound,
             io::ErrorKind::PermissionDenied => ErrorKind::PermissionDenied,
@@ -180,7 +180,7 @@ impl FileState {
 
     fn read_now(&self) -> Result<Vec<u8>> {
         // Opening a named pipe would block until somebody writes to it.
-        let is_file = fs::metadata(&self.file).map_err(|error| self.failed(LOAD, error))?.is_file();
+        let is_file = fs::metadata(&self.file).map_err(|error| self.io_error(LOAD, error))?.is_file();
         if !is_file {
             return Err(self.error(LOAD, ErrorKind::InvalidArgument).with_detail("this is no file"));
         }
@@ -188,13 +188,13 @@ impl FileState {
         // Read slightly more than the parser accepts, so that it refuses a file that is too long. UTF-16 takes up to
         // twice the size.
         let limit = 2 * yaml::MAX_BYTES as u64 + 4;
-        let file = File::open(&self.file).map_err(|error| self.failed(LOAD, error))?;
-        file.take(limit).read_to_end(&mut bytes).map_err(|error| self.failed(LOAD, error))?;
+        let file = File::open(&self.file).map_err(|error| self.io_error(LOAD, error))?;
+        file.take(limit).read_to_end(&mut bytes).map_err(|error| self.io_error(LOAD, error))?;
         Ok(bytes)
     }
 
     /// Reads the document for a watch.
-    fn watched(&self) -> Result<Document> {
+    fn load_for_watch(&self) -> Result<Document> {
         match self.read()?.as_slice() {
             // Whoever has truncated the file may still be writing it, or the disk is full.
             [] => Err(self.error(LOAD, ErrorKind::NotFound).with_detail("the file is empty")),
@@ -203,8 +203,8 @@ impl FileState {
     }
 
     /// Logs a warning if the file does not exist but one with another extension does, such as `config.yml`.
-    fn warn_of_another_ending(&self) {
-        let other = ["yml", "YAML", "YML"].map(|ending| self.file.with_extension(ending));
+    fn warn_of_another_extension(&self) {
+        let other = ["yml", "YAML", "YML"].map(|extension| self.file.with_extension(extension));
         if let Some(other) = other.iter().find(|other| !self.file.exists() && other.exists()) {
             tracing::warn!(file = self.shown, "there is no such file; {} is not read", other.display());
         }

@@ -7,7 +7,7 @@ mod names;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::names::{natural, unflatten};
+pub(crate) use self::names::{split_path, unflatten};
 use super::letter_case::lower;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
@@ -29,8 +29,8 @@ pub(crate) struct Leaf {
 
 /// Refuses a document that is nested too deeply to be read again.
 pub(crate) fn check(op: &'static str, root: &Map) -> Result<()> {
-    match leaves(root).find(Found::is_too_deep) {
-        Some(leaf) => Err(refused(op, &leaf.keys, "is nested too deeply")),
+    match leaves(root).find(LeafRef::is_too_deep) {
+        Some(leaf) => Err(invalid_document(op, &leaf.keys, "is nested too deeply")),
         None => Ok(()),
     }
 }
@@ -38,38 +38,38 @@ pub(crate) fn check(op: &'static str, root: &Map) -> Result<()> {
 /// Returns the leaves of a document: scalars, lists and empty maps. An empty document is a single leaf `{}` with an
 /// empty path.
 ///
-/// Refuses documents that could not be read back unchanged: with an empty key, with a NUL in a key, with two values that
-/// have the same path, or nested too deeply. `raw` is the same document with the text of its scalars.
+/// Refuses documents that could not be read back unchanged: with an empty key, with a NUL in a key, with two values
+/// that have the same path, or nested too deeply. `raw` is the same document with the text of its scalars.
 pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Result<Leaves> {
     if root.is_empty() {
         return Ok([(String::new(), Leaf { value: RawValue::Map(RawMap::default()), name: None })].into());
     }
-    let mut flat: BTreeMap<String, Found<'_>> = BTreeMap::new();
+    let mut flat: BTreeMap<String, LeafRef<'_>> = BTreeMap::new();
     for leaf in leaves(root) {
         if leaf.keys.iter().any(|key| key.is_empty()) {
-            return Err(refused(op, &leaf.keys, "has an empty key"));
+            return Err(invalid_document(op, &leaf.keys, "has an empty key"));
         }
         let path = leaf.path();
         if path.contains('\0') {
-            return Err(refused(op, &leaf.keys, "has a NUL in a key"));
+            return Err(invalid_document(op, &leaf.keys, "has a NUL in a key"));
         }
         if leaf.is_too_deep() {
-            return Err(refused(op, &leaf.keys, "is nested too deeply"));
+            return Err(invalid_document(op, &leaf.keys, "is nested too deeply"));
         }
         if let Some(other) = flat.get(&path) {
             let why = format!("and {:?} would be one key in etcd, {path:?}", other.name().join("."));
-            return Err(refused(op, &leaf.keys, &why));
+            return Err(invalid_document(op, &leaf.keys, &why));
         }
         flat.insert(path, leaf);
     }
-    let named = |path: &str, leaf: &Found<'_>| !natural(path).eq(leaf.keys.iter().copied());
+    let named = |path: &str, leaf: &LeafRef<'_>| !split_path(path).eq(leaf.keys.iter().copied());
     let mut is_named: Vec<bool> = flat.iter().map(|(path, leaf)| named(path, leaf)).collect();
     // The names of some leaves also change how others are read. If the document would then be read back differently,
     // every leaf gets a name.
-    if is_named.contains(&true) && !restored_default(&flat, &is_named, root) {
+    if is_named.contains(&true) && !round_trips(&flat, &is_named, root) {
         is_named.fill(true);
     }
-    let leaf = |((path, found), is_named): ((String, Found<'_>), bool)| {
+    let leaf = |((path, found), is_named): ((String, LeafRef<'_>), bool)| {
         let name = is_named.then(|| found.name());
         let value = raw.and_then(|raw| raw.at(&found.keys)).cloned();
         (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), name })
@@ -78,7 +78,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
 }
 
 /// Whether `unflatten` restores `root` if only the leaves in `is_named` have a name.
-fn restored_default(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root: &Map) -> bool {
+fn round_trips(flat: &BTreeMap<String, LeafRef<'_>>, is_named: &[bool], root: &Map) -> bool {
     let leaves = flat
         .iter()
         .zip(is_named)
@@ -86,7 +86,7 @@ fn restored_default(flat: &BTreeMap<String, Found<'_>>, is_named: &[bool], root:
     unflatten(leaves).values() == *root
 }
 
-fn refused(op: &'static str, keys: &[&String], why: &str) -> Error {
+fn invalid_document(op: &'static str, keys: &[&String], why: &str) -> Error {
     let path = keys.iter().map(|key| key.as_str()).collect::<Vec<_>>().join(".");
     Error::invalid(op, "document", format_args!("{path:?} {why}"))
 }
@@ -97,12 +97,12 @@ pub(crate) fn flat(root: &Map) -> Map {
 }
 
 /// A leaf of a document, with the keys that lead to it.
-struct Found<'a> {
+struct LeafRef<'a> {
     keys: Vec<&'a String>,
     value: &'a Value,
 }
 
-impl Found<'_> {
+impl LeafRef<'_> {
     fn path(&self) -> String {
         lower(&self.name().join("."))
     }
@@ -116,7 +116,7 @@ impl Found<'_> {
     }
 }
 
-fn leaves(root: &Map) -> impl Iterator<Item = Found<'_>> {
+fn leaves(root: &Map) -> impl Iterator<Item = LeafRef<'_>> {
     let (mut open, mut keys) = (vec![root.iter()], Vec::new());
     std::iter::from_fn(move || {
         loop {
@@ -131,7 +131,7 @@ fn leaves(root: &Map) -> impl Iterator<Item = Found<'_>> {
             keys.push(key);
             match value {
                 Value::Map(inner) if !inner.is_empty() && open.len() <= MAX_DEPTH => open.push(inner.iter()),
-                _ => return Some(Found { keys: keys.clone(), value }),
+                _ => return Some(LeafRef { keys: keys.clone(), value }),
             }
         }
     })

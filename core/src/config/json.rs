@@ -11,11 +11,11 @@ pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
 
 pub(crate) fn write(root: &Map) -> String {
     // Cannot fail: every key is a string and every float is finite.
-    serde_json::to_string(&represented_map(root)).unwrap_or_default()
+    serde_json::to_string(&encode_map(root)).unwrap_or_default()
 }
 
 pub(crate) fn write_value(value: &Value) -> String {
-    serde_json::to_string(&represented(value)).unwrap_or_default()
+    serde_json::to_string(&encode_value(value)).unwrap_or_default()
 }
 
 /// The float that a word stands for, in a map with the key `$float`.
@@ -48,7 +48,7 @@ fn read(value: Value) -> Value {
 }
 
 /// The inverse of [`read`].
-fn represented(value: &Value) -> Value {
+fn encode_value(value: &Value) -> Value {
     match value {
         Value::Float(float) if !float.is_finite() => {
             let word = if float.is_nan() {
@@ -60,15 +60,15 @@ fn represented(value: &Value) -> Value {
             };
             Value::Map(Map::from([(FLOAT.to_owned(), word.into())]))
         }
-        Value::List(items) => Value::List(items.iter().map(represented).collect()),
-        Value::Map(entries) => Value::Map(represented_map(entries)),
+        Value::List(items) => Value::List(items.iter().map(encode_value).collect()),
+        Value::Map(entries) => Value::Map(encode_map(entries)),
         scalar => scalar.clone(),
     }
 }
 
-fn represented_map(entries: &Map) -> Map {
+fn encode_map(entries: &Map) -> Map {
     let extra = if is_non_finite(entries) { "$" } else { "" };
-    entries.iter().map(|(key, value)| (format!("{extra}{key}"), represented(value))).collect()
+    entries.iter().map(|(key, value)| (format!("{extra}{key}"), encode_value(value))).collect()
 }
 
 #[cfg(test)]

@@ -11,8 +11,8 @@ use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
 
-/// The value at a path such as `servers.0.max_conns`. Names match without regard to case, `_` and `-`, and an exact match
-/// wins. A number selects an item of a list.
+/// The value at a path such as `servers.0.max_conns`. Names match without regard to case, `_` and `-`, and an exact
+/// match wins. A number selects an item of a list.
 ///
 /// # Errors
 /// NotFound if there is no such value, or if it is null.
@@ -43,18 +43,18 @@ fn in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a
             let name = fold(name);
             map.iter().find_map(|(key, value)| (fold(key) == name).then_some(value))
         };
-        below(map.get(name).or_else(similar)?, rest)
+        in_value(map.get(name).or_else(similar)?, rest)
     })
 }
 
-fn below<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
+fn in_value<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
     match (value, path) {
         (RawValue::Map(map), _) if map.is_cleared => None,
         (_, None) => Some(value),
         (RawValue::Map(map), Some(path)) => in_map(map, path),
         (RawValue::List(items), Some(path)) => {
             let (index, rest) = path.split_once('.').map_or((path, None), |(index, rest)| (index, Some(rest)));
-            below(items.get(index.parse::<usize>().ok()?)?, rest)
+            in_value(items.get(index.parse::<usize>().ok()?)?, rest)
         }
         _ => None,
     }

@@ -5,7 +5,8 @@
 //! A file uses only files that are listed above it.
 //! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares values with
 //!   their defaults; `flags`: reads values from command-line flags
-//! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from them
+//! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from
+//!   them
 //! - `setup`, `shared_state`: the settings, and all that the following files share
 //! - `storage`: loads the sources, and saves; `last_accepted`: what a restarted program has accepted before
 //! - `candidate`: a merged configuration, which the program accepts or refuses
@@ -61,11 +62,12 @@ pub use self::sources_watch::Watch;
 /// By default the configuration is stored in the YAML file `{path}/{name}.yaml`; [`source`](Self::source) stores it in
 /// etcd or elsewhere. Overlays are merged on top of this base: for example, a file per machine can be the base, with an
 /// overlay of values in etcd that apply to all machines. Each field has its value from the first of these that contains
-/// one: overrides, [flags](Self::parse_args), environment variables, overlays (the last one first), the base, the defaults.
+/// one: overrides, [flags](Self::parse_args), environment variables, overlays (the last one first), the base, the
+/// defaults.
 ///
 /// Names of fields match without regard to case, `_` and `-`. If nothing is stored yet, [`read`](Self::read) saves the
-/// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the one
-/// active.
+/// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the
+/// active one.
 ///
 /// The methods that take `self` configure the manager before its first use. Nothing is read or sent before
 /// [`read`](Self::read), [`write`](Self::write) or [`start_watch`](Self::start_watch), which need a tokio runtime.
@@ -200,8 +202,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// Each value of the defaults has a flag, such as `--server.max-conns 10` or `--server.max-conns=10` for the field
     /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. Lists and maps are written in YAML.
-    /// Nothing after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence over
-    /// everything but overrides. They are never written.
+    /// Nothing after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence
+    /// over everything but overrides. They are never written.
     ///
     /// # Errors
     /// InvalidArgument with the name of the flag, if its value is missing or has another type than the default; no flag
@@ -246,12 +248,12 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Stores only the values that differ from the active configuration, in the newest document of the base. So what
     /// others have changed since stays. If this manager has read nothing yet, all values are stored.
     ///
-    /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has no
-    /// field are kept.
+    /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
+    /// no field are kept.
     ///
     /// # Errors
-    /// - Conflict when somebody else has changed the same value since it was read, or once when `value` has a value that
-    ///   an overlay no longer sets. Nothing was written; see [`update`](Self::update).
+    /// - Conflict when somebody else has changed the same value since it was read, or once when `value` has a value
+    ///   that an overlay no longer sets. Nothing was written; see [`update`](Self::update).
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
     ///   default would apply again. Also when it would store a secret of another layer, or when a changed list would
     ///   store values of another layer, or lose stored items or fields that `T` has not read.
@@ -265,8 +267,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine()?.write(value).await
     }
 
-    /// Changes the newest configuration: reads it, calls `change` with it, and [writes](Self::write) the result. Repeats
-    /// that if somebody else has changed one of the same values meanwhile. Returns the active configuration.
+    /// Changes the newest configuration: reads it, calls `change` with it, and [writes](Self::write) the result.
+    /// Repeats that if somebody else has changed one of the same values meanwhile. Returns the active configuration.
     ///
     /// # Errors
     /// Those of [`read`](Self::read) and [`write`](Self::write), but never Conflict.
@@ -302,9 +304,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
     ///
     /// # Errors
-    /// Those of [`read`](Self::read); Unsupported when no source can be watched. If the base cannot be reached, which is a
-    /// [retryable](Error::is_retryable) error, the watch has started, and the stored configuration applies as soon as
-    /// it can be read. After any other error nothing is watched.
+    /// Those of [`read`](Self::read); Unsupported when no source can be watched. If the base cannot be reached, which
+    /// is a [retryable](Error::is_retryable) error, the watch has started, and the stored configuration applies as soon
+    /// as it can be read. After any other error nothing is watched.
     ///
     /// # Cancel safety
     /// Safe.
@@ -338,9 +340,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         }
     }
 
-    /// Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a watched
-    /// source has had no connection for some seconds. Also the panic of a change handler, until another configuration
-    /// is active. None otherwise.
+    /// Why the active configuration may not be the newest: the newest was refused, a source cannot be read, or a
+    /// watched source has had no connection for some seconds. Also the panic of a change handler, until another
+    /// configuration is active. None otherwise.
     pub fn last_error(&self) -> Option<Error> {
         self.engine().map_or_else(Some, |engine| engine.untyped().last_error())
     }

@@ -18,7 +18,7 @@ enum Step {
 fn follow<'a>(value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
         RawValue::Map(map) => follow_map(map, path),
-        RawValue::List(items) => index(path).and_then(|(at, rest)| Some(after(Step::Item(at), items.get(at)?, rest))),
+        RawValue::List(items) => index(path).and_then(|(at, rest)| Some(follow_after(Step::Item(at), items.get(at)?, rest))),
         _ => None,
     };
     found.unwrap_or((Vec::new(), path))
@@ -30,13 +30,13 @@ fn follow_map<'a>(map: &RawMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
         // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
         let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
         let is_sibling = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_siblings();
-        (!is_sibling).then(|| after(Step::Key(key.clone()), value, rest))
+        (!is_sibling).then(|| follow_after(Step::Key(key.clone()), value, rest))
     });
     entries.min_by_key(|(_, rest)| rest.len())
 }
 
 /// As [`follow`], after a first step to `value`.
-fn after<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
+fn follow_after<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let (steps, rest) = follow(value, path);
     ([vec![step], steps].concat(), rest)
 }
@@ -69,7 +69,7 @@ fn walk<'a>(value: &'a mut RawValue, steps: &[Step]) -> Option<&'a mut RawValue>
 }
 
 /// `value` inside the maps that the rest of a path names.
-fn wrapped(rest: &str, value: RawValue) -> RawValue {
+fn wrap_in_maps(rest: &str, value: RawValue) -> RawValue {
     let keys = rest.strip_prefix('.').into_iter().flat_map(|rest| rest.rsplit('.'));
     keys.fold(value, |value, key| RawValue::map([(key.to_owned(), value)].into()))
 }
@@ -93,8 +93,8 @@ impl RawMap {
         found.cloned()
     }
 
-    /// Sets the value at a path, and creates the maps that lead to it. The index after the last item of a list adds one.
-    /// Returns the value that was there.
+    /// Sets the value at a path, and creates the maps that lead to it. The index after the last item of a list adds
+    /// one. Returns the value that was there.
     ///
     /// # Errors
     /// Why it is refused: other values would be lost.
@@ -132,11 +132,11 @@ impl RawMap {
                     }
                     match map.entries.keys().any(|key| lower(key) == lower(first)) {
                         true => drop(map.entries.insert(rest[1..].to_owned(), value)),
-                        false => drop(map.entries.insert(first.to_owned(), wrapped(&rest[1 + first.len()..], value))),
+                        false => drop(map.entries.insert(first.to_owned(), wrap_in_maps(&rest[1 + first.len()..], value))),
                     }
                 }
                 RawValue::List(items) => match index(rest) {
-                    Some((at, rest)) if at == items.len() && !rest.starts_with('[') => items.push(wrapped(rest, value)),
+                    Some((at, rest)) if at == items.len() && !rest.starts_with('[') => items.push(wrap_in_maps(rest, value)),
                     _ => {
                         let len = items.len();
                         return Err(format!(
@@ -144,7 +144,7 @@ impl RawMap {
                         ));
                     }
                 },
-                RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrapped(rest, value),
+                RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrap_in_maps(rest, value),
                 other => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
             }
             Ok(None)

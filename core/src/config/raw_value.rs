@@ -1,7 +1,8 @@
 //! Values together with how they were written.
 //!
-//! `pin: 01234` is a number by the rules of YAML, but a program that expects a string means the digits. So the text of a
-//! scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that enum.
+//! `pin: 01234` is a number by the rules of YAML, but a program that expects a string means the digits. So the text of
+//! a scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that
+//! enum.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,7 +63,8 @@ pub struct Variant {
     pub key: String,
     /// The values of this variant.
     pub values: Vec<String>,
-    /// The entries of this variant, while a higher layer has chosen another one. A third layer may choose this one again.
+    /// The entries of this variant, while a higher layer has chosen another one. A third layer may choose this one
+    /// again.
     set_aside: Entries,
 }
 
@@ -298,7 +300,8 @@ impl RawMap {
         }
     }
 
-    /// Makes a string of each value whose default is a string, as it was written. For programs without types of their own.
+    /// Makes a string of each value whose default is a string, as it was written. For programs without types of their
+    /// own.
     pub(crate) fn expect_strings_of(&mut self, defaults: &Map) {
         for (key, default) in defaults {
             if let Some(value) = self.key_for(key, defaults).and_then(|key| self.entries.get_mut(&key)) {

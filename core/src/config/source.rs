@@ -77,8 +77,8 @@ pub trait Source: Send + Sync {
         .boxed()
     }
 
-    /// Applies an edit to the newest stored document, and returns what is stored then. None if the source cannot do that
-    /// in one step: then the caller loads and saves.
+    /// Applies an edit to the newest stored document, and returns what is stored then. None if the source cannot do
+    /// that in one step: then the caller loads and saves.
     #[doc(hidden)]
     fn edit<'a>(&'a self, edit: &'a Edit) -> Option<BoxFuture<'a, Result<Document>>> {
         let _ = edit;
@@ -98,8 +98,8 @@ pub trait Source: Send + Sync {
         let _ = revision;
     }
 
-    /// The document that was approved last, also before a restart, with its age. None once the store has answered, unless
-    /// `after_an_answer` allows it.
+    /// The document that was approved last, also before a restart, with its age. None once the store has answered,
+    /// unless `after_an_answer` allows it.
     #[doc(hidden)]
     fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
         let _ = after_an_answer;
@@ -123,8 +123,8 @@ pub trait SourceWatch: Send {
     /// No change may be lost when the future is dropped.
     ///
     /// # Errors
-    /// After Closed the watch has ended. Any other error is returned once; the last document remains valid, and the next
-    /// call continues the watch.
+    /// After Closed the watch has ended. Any other error is returned once; the last document remains valid, and the
+    /// next call continues the watch.
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>>;
 
     /// How old the last returned document may be. None if it is always current, as for a file.

@@ -106,7 +106,7 @@ impl PartialEq for Value {
             (Self::List(a), Self::List(b)) => a == b,
             (Self::Map(a), Self::Map(b)) => a == b,
             // A caller may create a Uint from a small number. It is read back as an Int.
-            (Self::Int(_) | Self::Uint(_), Self::Int(_) | Self::Uint(_)) => self.whole() == other.whole(),
+            (Self::Int(_) | Self::Uint(_), Self::Int(_) | Self::Uint(_)) => self.integer() == other.integer(),
             _ => false,
         }
     }
@@ -115,7 +115,7 @@ impl PartialEq for Value {
 impl Eq for Value {}
 
 impl Value {
-    fn whole(&self) -> Option<i128> {
+    fn integer(&self) -> Option<i128> {
         match self {
             Self::Int(value) => Some(i128::from(*value)),
             Self::Uint(value) => Some(i128::from(*value)),

@@ -17,7 +17,7 @@ mod write;
 
 #[cfg(test)]
 pub(crate) use decode::parse;
-pub(crate) use decode::{Parsed, read};
+pub(crate) use decode::{ParsedYaml, read};
 pub(crate) use edit::edit_document;
 #[cfg(test)]
 pub(crate) use layout::write_document;

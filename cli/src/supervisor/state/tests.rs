@@ -52,8 +52,8 @@ fn check(events: &[Event]) {
 
     assert!(!actions.iter().any(|action| matches!(action, Action::Finish(_))), "processes are left: {events:?}");
     let status = ExitStatus::from_raw(3 << 8);
-    for (lost, verdict) in [(false, Verdict::Exited(status)), (true, Verdict::Lost { is_stopping })] {
-        assert_eq!(replay(events).0.on(Event::Ended(End { status, lost })), [Action::Finish(verdict)], "{events:?}");
+    for (lost, outcome) in [(false, Outcome::Exited(status)), (true, Outcome::Lost { is_stopping })] {
+        assert_eq!(replay(events).0.on(Event::Ended(End { status, lost })), [Action::Finish(outcome)], "{events:?}");
     }
 }
 

@@ -7,9 +7,9 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 use serde_json::Value;
 
-use crate::shell::{Finished, Shell};
+use crate::shell::{CommandOutput, Shell};
 
-async fn config(shell: &Shell, arguments: &[&str], code: i32) -> Finished {
+async fn config(shell: &Shell, arguments: &[&str], code: i32) -> CommandOutput {
     let finished = shell.run(&[&["config"], arguments].concat()).await;
     assert_eq!(finished.code, code, "{arguments:?}: {finished:?}");
     finished

@@ -13,13 +13,13 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
 }
 
 /// Parses a decimal integer.
-pub(super) fn whole(text: &str) -> Option<Value> {
+pub(super) fn integer(text: &str) -> Option<Value> {
     text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Uint)).ok()
 }
 
 /// Converts a float without a fraction, because some languages write an integer as `5.0`. Above 2^53 a float does
 /// not identify a single integer.
-pub(super) fn whole_float(value: f64) -> Option<Value> {
+pub(super) fn integer_from_float(value: f64) -> Option<Value> {
     const EXACT: f64 = 9_007_199_254_740_992.0;
     (value.fract() == 0.0 && value.abs() <= EXACT).then_some(Value::Int(value as i64))
 }

@@ -24,7 +24,7 @@ pub(super) struct ListChange<'a> {
 }
 
 /// The change may lose stored fields or items that the program does not know, or attach them to another item.
-pub(super) struct Ambiguous;
+pub(super) struct AmbiguousChange;
 
 /// The maps at any depth of some values, as JSON.
 #[derive(Default)]
@@ -57,8 +57,9 @@ impl ListChange<'_> {
     }
 
     /// For a list that the program has read from the stored one: each item to store, with the index of the item that it
-    /// was. None if that is unknown and the items can be stored as they are. `written` has all maps in the program's changes.
-    pub(super) fn origins(self, written: &WrittenMaps) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
+    /// was. None if that is unknown and the items can be stored as they are. `written` has all maps in the program's
+    /// changes.
+    pub(super) fn origins(self, written: &WrittenMaps) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
         let Self { items, before, stored } = self;
         if !self.was_read_in_order() {
             return self.without_origins();
@@ -73,18 +74,18 @@ impl ListChange<'_> {
         let has_new_items = origins.contains(&None);
         let has_moved = |gone: usize| written.0.contains(&json::write_value(&before[gone]));
         if unmatched.iter().any(|gone| has_unknown(*gone) && (has_new_items || has_moved(*gone))) {
-            return Err(Ambiguous);
+            return Err(AmbiguousChange);
         }
         Ok(Some(origins))
     }
 
-    /// The result of [`ListChange::origins`] if it is unknown which stored item each one was. The items may then replace
-    /// the stored ones only if the program has seen all of those, with all their fields.
-    fn without_origins(self) -> Result<Option<Vec<Option<usize>>>, Ambiguous> {
+    /// The result of [`ListChange::origins`] if it is unknown which stored item each one was. The items may then
+    /// replace the stored ones only if the program has seen all of those, with all their fields.
+    fn without_origins(self) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
         let Self { items, before, stored } = self;
         let was_filtered = stored.iter().map(json::write_value).collect::<BTreeSet<_>>().len() > before.len();
         let has_unknown = was_filtered || !fields(stored).is_subset(&fields(before));
-        if has_unknown && !items.is_empty() { Err(Ambiguous) } else { Ok(None) }
+        if has_unknown && !items.is_empty() { Err(AmbiguousChange) } else { Ok(None) }
     }
 
     /// False if the program's type has sorted or filtered the items, as a set does.
@@ -208,8 +209,8 @@ fn scalars(item: &Value) -> BTreeMap<String, String> {
     scalars.map(|(path, value)| (path, json::write_value(value))).collect()
 }
 
-/// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program whose defaults
-/// count as its type does not know these.
+/// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program whose
+/// defaults count as its type does not know these.
 pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], items: &[Value]) {
     fn hide(value: &mut Value, default: &Value, path: &str, known: &BTreeSet<String>) {
         match (value, default) {

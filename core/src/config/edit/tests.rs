@@ -90,7 +90,7 @@ fn if_nothing_is_stored_the_whole_document_is() {
 fn what_a_higher_layer_gives_is_not_a_part_of_the_whole() {
     let (wanted, before) = ("{port: 9000, host: db, labels: {a: 1, b: 2}}", "{port: 9000, host: web, labels: {a: 1}}");
     let upper = map("{port: '9000', host: web, labels: {a: 1}}");
-    assert_eq!(own(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
+    assert_eq!(own_values(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt};
 
 use super::EtcdSource;
-use super::leaves::Stored;
+use super::leaves::StoredState;
 use super::tracker::Tracker;
 use crate::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
@@ -72,9 +72,9 @@ impl EtcdSource {
 impl ConfigWatch {
     /// Waits for the next change and returns the whole document. The first call returns the current document.
     ///
-    /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, the first call returns the last
-    /// known document from its [`cache_dir`](crate::ClientConfig::cache_dir), if it is there. The next one returns the
-    /// stored document, if that differs.
+    /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, the first call returns the
+    /// last known document from its [`cache_dir`](crate::ClientConfig::cache_dir), if it is there. The next one returns
+    /// the stored document, if that differs.
     ///
     /// Waits without a timeout, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
     /// get the newest document without those in between.
@@ -117,7 +117,7 @@ impl ConfigWatch {
                         self.confirm();
                         self.fallback.end();
                         self.source.known.cache.refused(&error);
-                        self.tracker.refused();
+                        self.tracker.on_watch_error();
                         error.with_op(OP)
                     })?;
                     match &update {
@@ -133,7 +133,7 @@ impl ConfigWatch {
                     let Cached { snapshot, age } = cached;
                     self.watch.staleness().start_from_cache(age);
                     if !snapshot.kvs.is_empty() {
-                        self.tracker.begin(Stored::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
+                        self.tracker.begin(StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
                         self.age = Some(age);
                     } else if !self.source.known.is_managed {
                         // A manager already knows from its own load that the cached state is empty, and how old it is.

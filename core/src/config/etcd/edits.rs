@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::leaves::{Leaf, Leaves, Stored, malformed, may_be_nested, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, malformed, may_be_nested, path_of};
 use super::{EtcdSource, Recorded, read};
 use super::{name, plan};
 use crate::config::document::Document;
@@ -47,21 +47,22 @@ pub struct NestedKeys {
 pub struct Editor<'a>(pub &'a EtcdSource);
 
 impl Editor<'_> {
-    /// As [`EtcdSource::load`], but leaves out values that are not valid YAML, which the warnings then name. If nothing is
-    /// stored, the document is empty. Also returns those values, as one comment line each.
+    /// As [`EtcdSource::load`], but leaves out values that are not valid YAML, which the warnings then name. If nothing
+    /// is stored, the document is empty. Also returns those values, as one comment line each.
     ///
-    /// With `replacement`, it also leaves out what [`Editor::save_keeping_nested`] would keep, and returns one such key.
+    /// With `replacement`, it also leaves out what [`Editor::save_keeping_nested`] would keep, and returns one such
+    /// key.
     pub async fn load_readable(&self, replacement: Option<&Document>) -> Result<(Document, String, Option<String>)> {
         let mut stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
         let nested = replacement.map(|document| nested_leaves(&stored, document)).unwrap_or_default();
         Arc::make_mut(&mut stored.leaves).retain(|key, _| !nested.contains_key(key));
-        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored), nested.keys().next().map(|key| printable(key))))
+        Ok((stored.readable_document(&self.0.prefix), malformed_lines(&stored), nested.keys().next().map(|key| printable(key))))
     }
 
     /// As [`EtcdSource::load_version`], but leaves out values as [`Editor::load_readable`] does.
     pub async fn load_readable_version(&self, version: Option<i64>) -> Result<(Document, String)> {
         let stored = self.0.stored_version("config.load_version", version).await?;
-        Ok((stored.readable(&self.0.prefix), malformed_lines(&stored)))
+        Ok((stored.readable_document(&self.0.prefix), malformed_lines(&stored)))
     }
 
     /// Whether versions are recorded, and the newest is not what is stored.
@@ -79,7 +80,7 @@ impl Editor<'_> {
     pub async fn save_keeping_nested(&self, document: &Document) -> Result<(i64, NestedKeys)> {
         const OP: &str = "config.save";
         let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
-        let change = |stored: &Stored| {
+        let change = |stored: &StoredState| {
             let (mut leaves, nested) = (plan::leaves(&flat, &stored.leaves), nested_leaves(stored, document));
             let kept = nested.keys().next().map(|key| printable(key));
             leaves.extend(nested);
@@ -112,7 +113,7 @@ impl Editor<'_> {
     /// InvalidArgument if other values would be lost. Malformed if the path leads into a value that is not valid YAML.
     pub async fn set(&self, path: &str, value: &RawValue) -> Result<Replaced> {
         const OP: &str = "config.set";
-        let change = |stored: &Stored| {
+        let change = |stored: &StoredState| {
             let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(path));
             if let Some((key, error)) = stored.malformed().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
             {
@@ -120,7 +121,7 @@ impl Editor<'_> {
             }
             let insert =
                 |root: &mut RawMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
-            let (leaves, before) = self.changed(OP, stored, path, insert)?;
+            let (leaves, before) = self.apply_change(OP, stored, path, insert)?;
             let missing = if stored.leaves.is_empty() { Replaced::NoConfiguration } else { Replaced::NoValue };
             Ok((leaves, before.map_or(missing, Replaced::Value)))
         };
@@ -133,8 +134,8 @@ impl Editor<'_> {
     /// NotFound if there is no such value.
     pub async fn unset(&self, path: &str) -> Result<()> {
         const OP: &str = "config.unset";
-        let change = |stored: &Stored| {
-            let (leaves, removed) = self.changed(OP, stored, path, |root| Ok(root.remove(path)))?;
+        let change = |stored: &StoredState| {
+            let (leaves, removed) = self.apply_change(OP, stored, path, |root| Ok(root.remove(path)))?;
             if removed.is_none() && stored.malformed().all(|(key, _)| leaves.contains_key(key)) {
                 return Err(self.0.error(ErrorKind::NotFound, OP, format!("there is no value at {path}")));
             }
@@ -149,7 +150,7 @@ impl Editor<'_> {
     /// NotFound if nothing is stored. InvalidArgument for [`Nested::Refuse`].
     pub async fn delete(&self, nested: Nested) -> Result<i64> {
         const OP: &str = "config.delete";
-        let change = |stored: &Stored| {
+        let change = |stored: &StoredState| {
             let mut kept = (*stored.leaves).clone();
             kept.retain(|key, leaf| nested != Nested::Delete && may_be_nested(key, leaf));
             if let Some(key) = kept.keys().next().filter(|_| nested == Nested::Refuse) {
@@ -165,10 +166,10 @@ impl Editor<'_> {
     }
 
     /// The leaves after a change at `path`. Values that are not valid YAML stay, except those at or below the path.
-    fn changed<T>(
+    fn apply_change<T>(
         &self,
         op: &'static str,
-        stored: &Stored,
+        stored: &StoredState,
         path: &str,
         change: impl FnOnce(&mut RawMap) -> Result<T>,
     ) -> Result<(Leaves, T)> {
@@ -189,7 +190,7 @@ impl Editor<'_> {
             }
         }
         let stored = with_null_for_malformed(stored);
-        let mut root = (*stored.readable(&self.0.prefix).raw()).clone();
+        let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
         leaves.extend(unreadable);
@@ -198,7 +199,7 @@ impl Editor<'_> {
 }
 
 /// Replaces each value that is not valid YAML by null, with the same names. So a change treats it as any other value.
-fn with_null_for_malformed(stored: &Stored) -> Stored {
+fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     let mut replaced = stored.clone();
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
         let text = String::from_utf8_lossy(&leaf.text);
@@ -211,7 +212,7 @@ fn with_null_for_malformed(stored: &Stored) -> Stored {
 }
 
 /// The stored keys that `document` lacks and that look like those of a nested configuration.
-fn nested_leaves(stored: &Stored, document: &Document) -> Leaves {
+fn nested_leaves(stored: &StoredState, document: &Document) -> Leaves {
     let own = document.flat();
     let is_nested =
         |key: &[u8], leaf: &Leaf| may_be_nested(key, leaf) && starts_with_name(key) && !own.contains_key(&path_of(key));
@@ -228,7 +229,7 @@ fn starts_with_name(key: &[u8]) -> bool {
     key.iter().find(|byte| b"./".contains(byte)) == Some(&b'/')
 }
 
-fn malformed_lines(stored: &Stored) -> String {
+fn malformed_lines(stored: &StoredState) -> String {
     let line = |(key, _): (&Vec<u8>, _)| {
         Some(format!("# not valid YAML: {}: {}\n", printable(key), stored.leaves.get(key)?.text.escape_ascii()))
     };

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::EtcdSource;
-use super::leaves::{Leaves, Stored, may_be_nested};
+use super::leaves::{Leaves, StoredState, may_be_nested};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KvClient, Range};
@@ -59,12 +59,12 @@ impl EtcdSource {
     /// # }
     /// ```
     pub fn with_history(mut self, options: HistoryOptions) -> Result<Self> {
-        self.recorder.options = Some(options.checked("config.source")?);
+        self.recorder.options = Some(options.validate("config.source")?);
         Ok(self)
     }
 
-    /// Sets the message that saves and rollbacks record. They fail with InvalidArgument if it is longer than 1,024 bytes,
-    /// or if the source has no [history](EtcdSource::with_history).
+    /// Sets the message that saves and rollbacks record. They fail with InvalidArgument if it is longer than 1,024
+    /// bytes, or if the source has no [history](EtcdSource::with_history).
     pub fn with_message(mut self, message: &str) -> Self {
         self.recorder.message = message.into();
         self
@@ -122,8 +122,8 @@ impl EtcdSource {
         Ok(self.roll_back(version.into(), Some(revision)).await?.0)
     }
 
-    /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version is
-    /// 1 again. etcd itself keeps deleted values until its next compaction.
+    /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
+    /// is 1 again. etcd itself keeps deleted values until its next compaction.
     ///
     /// # Errors
     /// PermissionDenied if the user may not write the history.
@@ -158,7 +158,7 @@ impl EtcdSource {
             None => super::read(&kv, &self.prefix, 0).await?,
         };
         let Target { leaves, name } = match version {
-            Some(version) => self.recorded(&kv, &self.read_log(&kv).await?, version).await?,
+            Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
             None => self.previous(&kv, &current).await?,
         };
         let nested = current
@@ -172,18 +172,18 @@ impl EtcdSource {
     }
 
     /// The keys and values of a version, or of the state before the last change.
-    pub(super) async fn stored_version(&self, op: &'static str, version: Option<i64>) -> Result<Stored> {
+    pub(super) async fn stored_version(&self, op: &'static str, version: Option<i64>) -> Result<StoredState> {
         check(op, version)?;
         let kv = self.kv(op);
         let target = match version {
-            Some(version) => self.recorded(&kv, &self.read_log(&kv).await?, version).await?,
+            Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
             None => self.previous(&kv, &super::read(&kv, &self.prefix, 0).await?).await?,
         };
-        Ok(Stored { revision: 0, leaves: Arc::new(target.leaves) })
+        Ok(StoredState { revision: 0, leaves: Arc::new(target.leaves) })
     }
 
     /// Reads the copy of a version.
-    async fn recorded(&self, kv: &KvClient, log: &Log, version: i64) -> Result<Target> {
+    async fn read_version(&self, kv: &KvClient, log: &Log, version: i64) -> Result<Target> {
         let keys = &self.recorder.keys;
         let not_found = |why: String| self.error(ErrorKind::NotFound, kv.op(), why);
         let damaged = |key: String, what: &str| {
@@ -191,7 +191,7 @@ impl EtcdSource {
             error.with_detail(format!("the {what} of version {version} is damaged"))
         };
         let entry =
-            log.entry(version).ok_or_else(|| not_found(format!("there is no version {version}: {}", log.extent())))?;
+            log.entry(version).ok_or_else(|| not_found(format!("there is no version {version}: {}", log.describe_range())))?;
         let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry(version), "entry"))?;
         if record.size == 0 {
             return Err(not_found(format!("version {version} is a deletion, and has no document")));

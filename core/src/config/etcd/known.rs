@@ -4,38 +4,38 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::leaves::Stored;
+use super::leaves::StoredState;
 use crate::cache::{CachedRange, Stamp, State};
 use crate::sync::locked;
 use crate::time::BootTime;
 
 /// The values that a source has last seen, shared by its clones. Does not keep the client alive.
-pub(super) struct Known {
+pub(super) struct KnownState {
     prefix: Arc<str>,
-    newest: Mutex<Option<(Stored, Stamp)>>,
+    newest: Mutex<Option<(StoredState, Stamp)>>,
     /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
     /// Whether a manager decides which values are written to the cache.
     pub(super) is_managed: bool,
     /// The values that were last given to the cache.
-    kept: Mutex<Option<Stored>>,
+    kept: Mutex<Option<StoredState>>,
     /// Whether the source is reading in the background.
     pub(super) is_reading: AtomicBool,
 }
 
-impl Known {
+impl KnownState {
     pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_managed: bool) -> Arc<Self> {
         let (newest, kept, is_reading) = Default::default();
         Arc::new(Self { prefix, newest, cache, is_managed, kept, is_reading })
     }
 
-    pub(super) fn get(&self) -> Option<Stored> {
+    pub(super) fn get(&self) -> Option<StoredState> {
         locked(&self.newest).as_ref().map(|(stored, _)| stored.clone())
     }
 
     /// Remembers the response to a request that was sent at `requested_at`, unless a newer one is known: a watch may
     /// lag behind our own saves and loads.
-    pub(super) fn record(&self, stored: &Stored, requested_at: BootTime) {
+    pub(super) fn record(&self, stored: &StoredState, requested_at: BootTime) {
         let stamp = Stamp::new(stored.revision, requested_at);
         let before = {
             let mut newest = locked(&self.newest);
@@ -56,8 +56,9 @@ impl Known {
         }
     }
 
-    /// As [`Known::record`], for a response that no caller gets. A manager cannot validate it before its next start.
-    pub(super) fn record_late(&self, stored: &Stored, requested_at: BootTime) {
+    /// As [`KnownState::record`], for a response that no caller gets. A manager cannot validate it before its next
+    /// start.
+    pub(super) fn record_late(&self, stored: &StoredState, requested_at: BootTime) {
         self.record(stored, requested_at);
         if self.is_managed && is_readable(stored) {
             self.cache.unmanaged().keep(Stamp::new(stored.revision, requested_at), self.state(stored));
@@ -66,7 +67,7 @@ impl Known {
 
     /// Caches the known values if they belong to the document at `revision`, which a manager has accepted.
     pub(super) fn approve(&self, revision: i64) {
-        let is_approved = |(stored, _): &(Stored, Stamp)| {
+        let is_approved = |(stored, _): &(StoredState, Stamp)| {
             stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
         };
         let newest = locked(&self.newest).clone();
@@ -84,14 +85,14 @@ impl Known {
     }
 
     /// Caches the values for a start without etcd, unless one of them cannot be read.
-    fn keep(&self, stored: &Stored, stamp: Stamp) {
+    fn keep(&self, stored: &StoredState, stamp: Stamp) {
         if self.cache.is_used() && is_readable(stored) {
             *locked(&self.kept) = Some(stored.clone());
             self.cache.keep(stamp, self.state(stored));
         }
     }
 
-    fn state(&self, stored: &Stored) -> State {
+    fn state(&self, stored: &StoredState) -> State {
         let (stored, prefix) = (stored.clone(), Arc::clone(&self.prefix));
         State::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
     }
@@ -103,12 +104,12 @@ impl Known {
     }
 }
 
-fn is_readable(stored: &Stored) -> bool {
+fn is_readable(stored: &StoredState) -> bool {
     stored.leaves.values().all(|leaf| leaf.value.is_ok())
 }
 
 /// Logs the warnings of the values that have changed.
-fn warn(prefix: &str, before: Option<&Stored>, now: &Stored) {
+fn warn(prefix: &str, before: Option<&StoredState>, now: &StoredState) {
     for (key, leaf) in now.leaves.iter().filter(|(_, leaf)| !leaf.warnings.is_empty()) {
         let before = before.and_then(|before| before.leaves.get(key));
         if before.is_none_or(|before| before.mod_revision != leaf.mod_revision) {

@@ -53,12 +53,12 @@ fn not_utf8(value: &[u8], valid_up_to: usize) -> YamlError {
 
 /// All stored values of a configuration at one revision. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Stored {
+pub(super) struct StoredState {
     pub(super) revision: i64,
     pub(super) leaves: Arc<Leaves>,
 }
 
-impl Stored {
+impl StoredState {
     pub(super) fn read(prefix: &str, revision: i64, kvs: &[KeyValue]) -> Self {
         let leaf = |kv: &KeyValue| {
             let key = without_prefix(prefix, &kv.key)?;
@@ -67,7 +67,7 @@ impl Stored {
         Self { revision, leaves: Arc::new(kvs.iter().filter_map(leaf).collect()) }
     }
 
-    /// The keys and values, as [`Stored::read`] takes them.
+    /// The keys and values, as [`StoredState::read`] takes them.
     pub(super) fn snapshot(&self, prefix: &str) -> Snapshot {
         let kv = |(key, leaf): (&Vec<u8>, &Leaf)| KeyValue {
             key: [prefix.as_bytes(), key].concat(),
@@ -90,7 +90,7 @@ impl Stored {
         }
         match self.malformed().next() {
             Some((key, error)) => Err(malformed(op, prefix, key, error)),
-            None => Ok(Some(self.readable(prefix))),
+            None => Ok(Some(self.readable_document(prefix))),
         }
     }
 
@@ -100,7 +100,7 @@ impl Stored {
     }
 
     /// The document without the values that are not valid YAML. Its warnings name them.
-    pub(super) fn readable(&self, prefix: &str) -> Document {
+    pub(super) fn readable_document(&self, prefix: &str) -> Document {
         let (mut flat, mut warnings) = (BTreeMap::new(), Vec::new());
         for (key, leaf) in self.values() {
             let problems = leaf.warnings.iter().chain(leaf.value.as_ref().err());

@@ -3,7 +3,7 @@
 //! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
-use super::leaves::{Leaf, Leaves, Stored};
+use super::leaves::{Leaf, Leaves, StoredState};
 use super::name;
 use crate::config::flatten;
 use crate::config::yaml::write_leaf_as_written;
@@ -25,27 +25,27 @@ const PUT: i64 = 0;
 #[derive(Debug)]
 pub(super) struct SavePlan {
     pub(super) txn: Txn,
-    pub(super) saved: Saved,
+    pub(super) saved: SavedLeaves,
 }
 
 /// What is stored after the transaction has succeeded.
 #[derive(Debug)]
-pub(super) struct Saved(Leaves);
+pub(super) struct SavedLeaves(Leaves);
 
-impl Saved {
-    pub(super) fn at(mut self, revision: i64) -> Stored {
+impl SavedLeaves {
+    pub(super) fn at(mut self, revision: i64) -> StoredState {
         for leaf in self.0.values_mut().filter(|leaf| leaf.mod_revision == PUT) {
             leaf.mod_revision = revision;
         }
-        Stored { revision, leaves: self.0.into() }
+        StoredState { revision, leaves: self.0.into() }
     }
 }
 
 impl SavePlan {
     /// Replaces whatever is stored below `prefix`.
     ///
-    /// etcd refuses to delete a range and to put a key in it in the same transaction. So this deletes the ranges between
-    /// the keys that it puts.
+    /// etcd refuses to delete a range and to put a key in it in the same transaction. So this deletes the ranges
+    /// between the keys that it puts.
     pub(super) fn replacing_anything(prefix: &str, document: &flatten::Leaves) -> Self {
         let mut ops = Vec::with_capacity(document.len() * 2 + 1);
         let delete = |start: Vec<u8>, end: Vec<u8>| (start < end).then(|| Op::Delete(Range::between(start, end)));
@@ -58,15 +58,15 @@ impl SavePlan {
             ops.push(Op::put(key, leaf.text.to_vec()));
         }
         ops.extend(delete(start, prefix_end(prefix.as_bytes())));
-        Self { txn: with_operations(Txn::new(), 0, ops), saved: Saved(leaves) }
+        Self { txn: with_operations(Txn::new(), 0, ops), saved: SavedLeaves(leaves) }
     }
 
-    /// Replaces `known` by the document, on condition that `known` is still what is stored. Writes only the differences if
-    /// they are few.
+    /// Replaces `known` by the document, on condition that `known` is still what is stored. Writes only the differences
+    /// if they are few.
     ///
     /// Deletions are noticed only among the first [`MAX_COMPARED`] values. If more are stored, the transaction puts the
     /// whole document, so that it is complete even if some values were deleted.
-    pub(super) fn replacing(prefix: &str, known: &Stored, document: &flatten::Leaves) -> Self {
+    pub(super) fn replacing(prefix: &str, known: &StoredState, document: &flatten::Leaves) -> Self {
         Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
     }
 
@@ -74,7 +74,7 @@ impl SavePlan {
     /// deleted. The transaction also has the few `conditions` and the `other_ops` of the history.
     pub(super) fn storing(
         prefix: &str,
-        known: &Stored,
+        known: &StoredState,
         mut leaves: Leaves,
         conditions: Vec<Compare>,
         other_ops: Vec<Op>,
@@ -107,7 +107,7 @@ impl SavePlan {
         ops.extend(other_ops);
         let compares = 1 + known.leaves.len().min(MAX_COMPARED) + conditions.len();
         let txn = conditions.into_iter().fold(txn, Txn::when);
-        Self { txn: with_operations(txn, compares, ops), saved: Saved(leaves) }
+        Self { txn: with_operations(txn, compares, ops), saved: SavedLeaves(leaves) }
     }
 }
 
@@ -155,7 +155,8 @@ fn nest(mut ops: Vec<Op>, compares: usize, width: usize) -> Vec<Op> {
     txns
 }
 
-/// The most operations that fit into `levels` levels whose widths add up to `width`: the levels have nearly equal widths.
+/// The most operations that fit into `levels` levels whose widths add up to `width`: the levels have nearly equal
+/// widths.
 fn capacity(width: usize, levels: usize) -> usize {
     (0..levels).map(|level| (width + level) / levels).fold(1, usize::saturating_mul)
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::leaves::{Leaves, Stored};
+use super::leaves::{Leaves, StoredState};
 use super::plan::{self, SavePlan};
 use super::{EtcdSource, read};
 use crate::config::document::Document;
@@ -20,16 +20,17 @@ const MIN_PAUSE: Duration = Duration::from_millis(2);
 const MAX_PAUSE: Duration = Duration::from_millis(250);
 
 impl EtcdSource {
-    /// Replaces the whole document in one revision, and returns that revision. Readers see either the old document or the
-    /// new one.
+    /// Replaces the whole document in one revision, and returns that revision. Readers see either the old document or
+    /// the new one.
     ///
-    /// Sends one request, whatever the size of the document. If this source knows what is stored and that is at most 100
-    /// values, only the differences are written. A second request follows if another client has changed the document in
-    /// the meantime, or if the first one was too large and a smaller one may work. See also [`EtcdSource::with_history`].
+    /// Sends one request, whatever the size of the document. If this source knows what is stored and that is at most
+    /// 100 values, only the differences are written. A second request follows if another client has changed the
+    /// document in the meantime, or if the first one was too large and a smaller one may work. See also
+    /// [`EtcdSource::with_history`].
     ///
     /// # Errors
-    /// - InvalidArgument for a document that could not be read back unchanged, for example with two keys that differ only
-    ///   in case.
+    /// - InvalidArgument for a document that could not be read back unchanged, for example with two keys that differ
+    ///   only in case.
     /// - ResourceExhausted if the document is too large for etcd. Nothing has changed.
     ///
     /// If the response was lost, [`Error::maybe_applied`] is true. The request is not sent again, but etcd may still
@@ -60,7 +61,7 @@ impl EtcdSource {
                 Ok(Some(revision)) if known.as_ref().is_some_and(|known| known.revision >= revision) => known = None,
                 Ok(Some(revision)) => {
                     if self.recorder.is_on() {
-                        self.recorder.denied();
+                        self.recorder.mark_denied();
                     }
                     return Ok(revision);
                 }
@@ -77,7 +78,7 @@ impl EtcdSource {
 
     /// A version needs the state that it replaces, so a recording save is always conditional.
     async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<i64> {
-        let leaves = |stored: &Stored| plan::leaves(flat, &stored.leaves);
+        let leaves = |stored: &StoredState| plan::leaves(flat, &stored.leaves);
         if let Some(known) = self.known.get()
             && let Some(revision) = self.replace(kv, &known, leaves(&known), "save").await?
             // Otherwise the cluster was restored from a backup, and may contain keys that we do not know.
@@ -93,7 +94,7 @@ impl EtcdSource {
         &self,
         kv: &KvClient,
         action: &str,
-        change: impl Fn(&Stored) -> Result<(Leaves, T)>,
+        change: impl Fn(&StoredState) -> Result<(Leaves, T)>,
     ) -> Result<(i64, T)> {
         self.recorder.check(kv.op())?;
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
@@ -108,8 +109,8 @@ impl EtcdSource {
         Err(self.error(ErrorKind::Conflict, kv.op(), "others keep saving this configuration"))
     }
 
-    /// Saves the document only if it has not changed since `revision`, for example the [`Document::revision`] of a loaded
-    /// document. With revision 0, saves only if nothing is stored.
+    /// Saves the document only if it has not changed since `revision`, for example the [`Document::revision`] of a
+    /// loaded document. With revision 0, saves only if nothing is stored.
     ///
     /// Sends one request, and reads first if this source does not know what was stored at `revision`. If more than 100
     /// values are stored, deletions of single keys beyond the first 100 are not noticed. Saves are always noticed,
@@ -117,7 +118,8 @@ impl EtcdSource {
     ///
     /// # Errors
     /// Conflict if the document has changed: load it and try again. Nothing was written. The other errors are those of
-    /// [`EtcdSource::save`]. A save whose response was lost can only take effect if nobody else has saved in the meantime.
+    /// [`EtcdSource::save`]. A save whose response was lost can only take effect if nobody else has saved in the
+    /// meantime.
     ///
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
@@ -131,14 +133,14 @@ impl EtcdSource {
     }
 
     /// What was stored at the revision of a conditional save.
-    pub(super) async fn stored_at(&self, kv: &KvClient, revision: i64) -> Result<Stored> {
+    pub(super) async fn stored_at(&self, kv: &KvClient, revision: i64) -> Result<StoredState> {
         if revision < 0 {
             return Err(Error::invalid(kv.op(), "revision", "must not be negative"));
         }
         let conflict = |why: &str| self.error(ErrorKind::Conflict, kv.op(), why);
         match self.known.get().filter(|known| known.revision == revision) {
             Some(known) => Ok(known),
-            None if revision == 0 => Ok(Stored::default()),
+            None if revision == 0 => Ok(StoredState::default()),
             None => read(kv, &self.prefix, revision).await.map_err(|error| match error.kind() {
                 ErrorKind::Compacted => conflict("the revision was compacted, so changes since then are unknown"),
                 // etcd's error for a revision in the future.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::leaves::{Leaf, Stored, malformed, without_prefix};
+use super::leaves::{Leaf, StoredState, malformed, without_prefix};
 use crate::config::source::{ConfigChange, changed_paths};
 use crate::config::value::Map;
 use crate::error::{Error, Result};
@@ -20,7 +20,7 @@ pub(super) const DELETION_DELAY: Duration = Duration::from_secs(1);
 pub(super) struct Tracker {
     op: &'static str,
     prefix: Arc<str>,
-    stored: Stored,
+    stored: StoredState,
     /// Whether `stored` is the state at its revision. It is not while coalesced events are incomplete.
     consistent: bool,
     /// Whether `stored` has changed since the last report.
@@ -40,7 +40,7 @@ impl Tracker {
         Self {
             op,
             prefix,
-            stored: Stored::default(),
+            stored: StoredState::default(),
             consistent: false,
             changed: false,
             deletion_due: None,
@@ -51,23 +51,23 @@ impl Tracker {
     }
 
     /// Starts with the last known values, because etcd does not answer.
-    pub(super) fn begin(&mut self, stored: Stored) {
+    pub(super) fn begin(&mut self, stored: StoredState) {
         self.stored = stored;
         self.consistent = true;
         self.changed = true;
     }
 
     /// Applies an update. Returns the stored values, if they are consistent.
-    pub(super) fn update(&mut self, update: Update) -> Option<&Stored> {
+    pub(super) fn update(&mut self, update: Update) -> Option<&StoredState> {
         match update {
             Update::Connected(_) => return None,
             Update::Resync(snapshot) => {
-                let stored = Stored::read(&self.prefix, snapshot.revision, &snapshot.kvs);
+                let stored = StoredState::read(&self.prefix, snapshot.revision, &snapshot.kvs);
                 // After a compaction the values may be the same as before. After a restore the revision is lower, which
                 // callers need to know for conditional saves.
                 let restored = stored.revision < self.stored.revision;
-                let is_news = self.reported.is_none() || self.was_refused;
-                self.changed |= is_news || restored || stored.leaves != self.stored.leaves;
+                let must_report = self.reported.is_none() || self.was_refused;
+                self.changed |= must_report || restored || stored.leaves != self.stored.leaves;
                 self.stored = stored;
                 self.consistent = true;
             }
@@ -133,7 +133,7 @@ impl Tracker {
 
     /// The watch could not read the configuration. When it can again, the next report shows that, even if nothing has
     /// changed.
-    pub(super) fn refused(&mut self) {
+    pub(super) fn on_watch_error(&mut self) {
         self.was_refused = true;
     }
 

@@ -16,12 +16,12 @@ use crate::error::{ErrorKind, Result};
 use crate::tasks::PendingRead;
 
 /// Saving a file causes several events. The file is read once there has been no event for this long, but at the latest
-/// after `MAX_SETTLING`.
-const SETTLING: Duration = Duration::from_millis(50);
-const MAX_SETTLING: Duration = Duration::from_secs(1);
+/// after `MAX_DEBOUNCE_DELAY`.
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(50);
+const MAX_DEBOUNCE_DELAY: Duration = Duration::from_secs(1);
 /// Some programs delete or truncate a file before they write it again. A file counts as deleted after it was missing or
 /// empty for this time.
-const GONE_AFTER: Duration = Duration::from_secs(1);
+const DELETION_DELAY: Duration = Duration::from_secs(1);
 /// How often to read the file without a notification. Network file systems do not report writes of other machines.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 /// The read interval if the system provides no notifications at all, for lack of memory or file handles.
@@ -35,16 +35,16 @@ pub(super) struct FileWatch {
     /// When to read the file next.
     due: Instant,
     /// When the first event came since the file was last read.
-    unsettled_since: Option<Instant>,
+    first_event_at: Option<Instant>,
     missing_since: Option<Instant>,
     /// What was reported last; None before the first report.
-    reported: Option<Reported>,
+    reported: Option<Report>,
     /// The last valid document, which still applies after an error.
     document: Map,
 }
 
 #[derive(PartialEq, Eq)]
-enum Reported {
+enum Report {
     Document(Map),
     Nothing,
     /// The message of an error.
@@ -58,7 +58,7 @@ impl FileWatch {
             notifications: Arc::default(),
             reading: PendingRead::none(),
             due: Instant::now(),
-            unsettled_since: None,
+            first_event_at: None,
             missing_since: None,
             reported: None,
             document: Map::new(),
@@ -73,8 +73,8 @@ impl FileWatch {
                     // Discard a read that started before this change.
                     self.reading = PendingRead::none();
                     let now = Instant::now();
-                    let since = *self.unsettled_since.get_or_insert(now);
-                    self.due = (now + SETTLING).min(since + MAX_SETTLING);
+                    let since = *self.first_event_at.get_or_insert(now);
+                    self.due = (now + DEBOUNCE_DELAY).min(since + MAX_DEBOUNCE_DELAY);
                 }
                 () = sleep_until(self.due) => return,
             }
@@ -86,7 +86,7 @@ impl FileWatch {
         let now = Instant::now();
         let found = match found {
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                let gone_at = *self.missing_since.get_or_insert(now) + GONE_AFTER;
+                let gone_at = *self.missing_since.get_or_insert(now) + DELETION_DELAY;
                 // Wait in case the file is being rewritten. The first report does not wait.
                 if self.reported.is_some() && now < gone_at {
                     self.due = gone_at;
@@ -101,9 +101,9 @@ impl FileWatch {
             self.missing_since = None;
         }
         let report = match &found {
-            Ok(Some(document)) => Reported::Document(document.nested().clone()),
-            Ok(None) => Reported::Nothing,
-            Err(error) => Reported::Error(error.to_string()),
+            Ok(Some(document)) => Report::Document(document.nested().clone()),
+            Ok(None) => Report::Nothing,
+            Err(error) => Report::Error(error.to_string()),
         };
         if self.reported.as_ref() == Some(&report) {
             return None;
@@ -127,17 +127,17 @@ impl SourceWatch for FileWatch {
         async {
             loop {
                 self.wait_until_due().await;
-                self.unsettled_since = None;
+                self.first_event_at = None;
                 let start = || {
                     let notifications = Arc::clone(&self.notifications);
-                    self.source.start(move |place| {
+                    self.source.start(move |file_state| {
                         // Watch before reading, so that no change in between is missed.
-                        let interval = if notifications.follow(place) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
-                        Ok((interval, place.watched()))
+                        let interval = if notifications.follow(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
+                        Ok((interval, file_state.load_for_watch()))
                     })
                 };
                 let read = self.reading.result(start).await;
-                let (interval, found) = read.unwrap_or_else(|error| Err(unfinished(LOAD, error)))?;
+                let (interval, found) = read.unwrap_or_else(|error| Err(join_error(LOAD, error)))?;
                 self.due = Instant::now() + interval;
                 if let Some(report) = self.evaluate(found) {
                     return report;

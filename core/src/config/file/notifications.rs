@@ -23,21 +23,21 @@ pub(super) struct Notifications {
 
 #[derive(Default)]
 struct State {
-    watched: Option<Watched>,
+    watched: Option<ActiveWatcher>,
     has_warned: bool,
 }
 
-struct Watched {
-    route: Route,
+struct ActiveWatcher {
+    resolved: ResolvedPath,
     /// Whether one of the directories was removed or renamed. The system then no longer watches its path, even if there
     /// is a new directory.
-    has_lost_one: Arc<AtomicBool>,
+    has_lost_directory: Arc<AtomicBool>,
     _watcher: RecommendedWatcher,
 }
 
 /// The names and directories on the path to a file.
 #[derive(Clone, PartialEq, Eq)]
-struct Route {
+struct ResolvedPath {
     /// The names that the path depends on.
     names: BTreeSet<PathBuf>,
     /// The directories that contain these names, with device and inode, to notice when a directory was replaced by
@@ -58,37 +58,37 @@ impl Notifications {
     ///
     /// Must be called on a thread that blocks the application's signals, because the watcher's thread inherits the
     /// signal mask.
-    pub(super) fn follow(&self, place: &FileState) -> bool {
+    pub(super) fn follow(&self, file_state: &FileState) -> bool {
         let mut state = locked(&self.state);
-        match self.try_follow(&mut state.watched, &place.file) {
+        match self.try_follow(&mut state.watched, &file_state.file) {
             Ok(()) => true,
             Err(error) => {
                 state.watched = None;
                 if !std::mem::replace(&mut state.has_warned, true) {
-                    tracing::warn!(%error, file = place.shown, "the system sends no notifications of changes: the file is read every 2 s");
+                    tracing::warn!(%error, file = file_state.shown, "the system sends no notifications of changes: the file is read every 2 s");
                 }
                 false
             }
         }
     }
 
-    fn try_follow(&self, watched: &mut Option<Watched>, file: &Path) -> notify::Result<()> {
+    fn try_follow(&self, watched: &mut Option<ActiveWatcher>, file: &Path) -> notify::Result<()> {
         // After starting a watcher, resolve the path again: it may have changed before it was watched.
         for _ in 0..3 {
-            let route = Route::to(file)?;
+            let resolved = ResolvedPath::to(file)?;
             let is_current =
-                |watched: &Watched| watched.route == route && !watched.has_lost_one.load(Ordering::Acquire);
+                |watched: &ActiveWatcher| watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire);
             if watched.as_ref().is_some_and(is_current) {
                 break;
             }
-            *watched = Some(self.watch(route)?);
+            *watched = Some(self.watch(resolved)?);
         }
         Ok(())
     }
 
-    fn watch(&self, route: Route) -> notify::Result<Watched> {
-        let has_lost_one = Arc::new(AtomicBool::new(false));
-        let (changed, lost, wanted) = (Arc::clone(&self.changed), Arc::clone(&has_lost_one), route.clone());
+    fn watch(&self, resolved: ResolvedPath) -> notify::Result<ActiveWatcher> {
+        let has_lost_directory = Arc::new(AtomicBool::new(false));
+        let (changed, lost, wanted) = (Arc::clone(&self.changed), Arc::clone(&has_lost_directory), resolved.clone());
         let mut watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
             let (is_relevant, has_lost) = event.map_or((true, false), |event| wanted.classify(&event));
             lost.fetch_or(has_lost, Ordering::Release);
@@ -96,14 +96,14 @@ impl Notifications {
                 changed.notify_one();
             }
         })?;
-        for directory in route.directories.keys() {
+        for directory in resolved.directories.keys() {
             watcher.watch(directory, RecursiveMode::NonRecursive)?;
         }
-        Ok(Watched { route, has_lost_one, _watcher: watcher })
+        Ok(ActiveWatcher { resolved, has_lost_directory, _watcher: watcher })
     }
 }
 
-impl Route {
+impl ResolvedPath {
     fn to(file: &Path) -> notify::Result<Self> {
         let names = links::names(file);
         let mut directories = BTreeMap::new();

@@ -8,25 +8,25 @@ use super::*;
 use crate::config::Value;
 use crate::config::change::difference;
 
-struct Situation {
+struct Fixture {
     directory: TempDir,
     source: FileSource,
 }
 
-fn nothing_there() -> Situation {
+fn without_file() -> Fixture {
     let directory = tempfile::tempdir().unwrap();
     let source = FileSource::new(directory.path().join("etc/app"), "billing").unwrap();
-    Situation { directory, source }
+    Fixture { directory, source }
 }
 
-fn with(content: impl AsRef<[u8]>) -> Situation {
-    let situation = nothing_there();
-    fs::create_dir_all(situation.file().parent().unwrap()).unwrap();
-    fs::write(situation.file(), content).unwrap();
-    situation
+fn with_file(content: impl AsRef<[u8]>) -> Fixture {
+    let fixture = without_file();
+    fs::create_dir_all(fixture.file().parent().unwrap()).unwrap();
+    fs::write(fixture.file(), content).unwrap();
+    fixture
 }
 
-impl Situation {
+impl Fixture {
     fn file(&self) -> PathBuf {
         self.directory.path().join("etc/app/billing.yaml")
     }
@@ -35,7 +35,7 @@ impl Situation {
         fs::metadata(path).unwrap().mode() & 0o7777
     }
 
-    async fn refused(&self) -> Error {
+    async fn load_error(&self) -> Error {
         self.source.load().await.unwrap_err()
     }
 }
@@ -49,60 +49,60 @@ fn document(yaml: &str) -> Document {
 
 #[tokio::test]
 async fn what_is_saved_is_loaded_and_only_its_owner_may_read_a_new_file() {
-    let situation = nothing_there();
-    assert_eq!(situation.refused().await.kind(), ErrorKind::NotFound);
+    let fixture = without_file();
+    assert_eq!(fixture.load_error().await.kind(), ErrorKind::NotFound);
     let saved = document("server: {port: 8080, hosts: [a, b]}\nMaxConnections: 5");
-    situation.source.save(&saved).await.unwrap();
-    assert_eq!(situation.source.load().await.unwrap(), saved);
+    fixture.source.save(&saved).await.unwrap();
+    assert_eq!(fixture.source.load().await.unwrap(), saved);
     assert_eq!(
-        fs::read_to_string(situation.file()).unwrap(),
+        fs::read_to_string(fixture.file()).unwrap(),
         "MaxConnections: 5\nserver:\n  hosts: [a, b]\n  port: 8080\n"
     );
-    assert_eq!(situation.mode(situation.file()), 0o600);
-    assert_eq!(situation.mode(situation.file().parent().unwrap()), 0o750);
-    let left = fs::read_dir(situation.file().parent().unwrap()).unwrap().count();
+    assert_eq!(fixture.mode(fixture.file()), 0o600);
+    assert_eq!(fixture.mode(fixture.file().parent().unwrap()), 0o750);
+    let left = fs::read_dir(fixture.file().parent().unwrap()).unwrap().count();
     assert_eq!(left, 1, "no temporary file stays");
 }
 
 #[tokio::test]
 async fn an_existing_file_keeps_its_mode_and_a_link_stays_a_link() {
-    let situation = with("port: 1");
-    let real = situation.directory.path().join("real.yaml");
-    fs::rename(situation.file(), &real).unwrap();
+    let fixture = with_file("port: 1");
+    let real = fixture.directory.path().join("real.yaml");
+    fs::rename(fixture.file(), &real).unwrap();
     fs::set_permissions(&real, Permissions::from_mode(0o644)).unwrap();
-    symlink("../../real.yaml", situation.file()).unwrap();
-    situation.source.save(&document("port: 2")).await.unwrap();
+    symlink("../../real.yaml", fixture.file()).unwrap();
+    fixture.source.save(&document("port: 2")).await.unwrap();
     assert_eq!(fs::read_to_string(&real).unwrap(), "port: 2");
-    assert_eq!(situation.mode(&real), 0o644);
-    assert!(fs::symlink_metadata(situation.file()).unwrap().is_symlink());
+    assert_eq!(fixture.mode(&real), 0o644);
+    assert!(fs::symlink_metadata(fixture.file()).unwrap().is_symlink());
 }
 
 #[tokio::test]
 async fn a_file_with_the_same_values_is_not_touched() {
-    let situation = with("# how many\nport: 1\n");
-    situation.source.save(&document("port: 1")).await.unwrap();
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "# how many\nport: 1\n");
+    let fixture = with_file("# how many\nport: 1\n");
+    fixture.source.save(&document("port: 1")).await.unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "# how many\nport: 1\n");
 }
 
 #[tokio::test]
 async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
-    let situation = with("\u{feff}# how many\r\nport: 1 # one\r\n");
-    situation.source.save(&document("port: 2")).await.unwrap();
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "\u{feff}# how many\r\nport: 2 # one\r\n");
-    let situation = with(b"# Espa\xf1a\nport: 1\nplace: A\n");
-    situation.source.save(&document("port: 2\nplace: A")).await.unwrap();
-    assert_eq!(fs::read(situation.file()).unwrap(), b"# Espa\xf1a\nport: 2\nplace: A\n");
-    situation.source.save(&document("port: 2\nplace: Łódź")).await.unwrap();
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "place: \"Łódź\"\nport: 2\n", "in UTF-8");
+    let fixture = with_file("\u{feff}# how many\r\nport: 1 # one\r\n");
+    fixture.source.save(&document("port: 2")).await.unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "\u{feff}# how many\r\nport: 2 # one\r\n");
+    let fixture = with_file(b"# Espa\xf1a\nport: 1\nplace: A\n");
+    fixture.source.save(&document("port: 2\nplace: A")).await.unwrap();
+    assert_eq!(fs::read(fixture.file()).unwrap(), b"# Espa\xf1a\nport: 2\nplace: A\n");
+    fixture.source.save(&document("port: 2\nplace: Łódź")).await.unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "place: \"Łódź\"\nport: 2\n", "in UTF-8");
 }
 
 /// Saves `level: debug` while somebody else does something to the file.
-fn save_during(situation: &Situation, other: impl Fn(PathBuf)) -> Result<Document> {
+fn save_during(fixture: &Fixture, other: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    situation.source.0.update(None, |stored| {
+    fixture.source.0.update(None, |stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
-            other(situation.file());
+            other(fixture.file());
         }
         let root = stored?.cloned().unwrap_or_default();
         Ok(difference(
@@ -114,46 +114,46 @@ fn save_during(situation: &Situation, other: impl Fn(PathBuf)) -> Result<Documen
 
 #[test]
 fn what_somebody_else_saves_during_a_save_stays() {
-    let situation = with("# ours\nport: 80\nlevel: info\n");
-    let saved = save_during(&situation, |file| fs::write(file, "# theirs\nport: 8443\nlevel: info\n").unwrap());
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "# theirs\nport: 8443\nlevel: debug\n");
+    let fixture = with_file("# ours\nport: 80\nlevel: info\n");
+    let saved = save_during(&fixture, |file| fs::write(file, "# theirs\nport: 8443\nlevel: info\n").unwrap());
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "# theirs\nport: 8443\nlevel: debug\n");
     assert_eq!(saved.unwrap(), document("port: 8443\nlevel: debug"));
 
-    let situation = with("port: 80\n");
-    fs::remove_file(situation.file()).unwrap();
-    save_during(&situation, |file| fs::write(file, "port: 8443\n").unwrap()).unwrap();
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "port: 8443\nlevel: debug\n");
+    let fixture = with_file("port: 80\n");
+    fs::remove_file(fixture.file()).unwrap();
+    save_during(&fixture, |file| fs::write(file, "port: 8443\n").unwrap()).unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "port: 8443\nlevel: debug\n");
 
-    let situation = with("port: 80\n");
-    save_during(&situation, |file| fs::remove_file(file).unwrap()).unwrap();
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "level: debug\n");
+    let fixture = with_file("port: 80\n");
+    save_during(&fixture, |file| fs::remove_file(file).unwrap()).unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "level: debug\n");
 
-    let situation = with("port: 80\n");
-    let error = save_during(&situation, |file| fs::write(file, "port: [\n").unwrap()).unwrap_err();
+    let fixture = with_file("port: 80\n");
+    let error = save_during(&fixture, |file| fs::write(file, "port: [\n").unwrap()).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Malformed);
-    assert_eq!(fs::read_to_string(situation.file()).unwrap(), "port: [\n");
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "port: [\n");
 }
 
 #[tokio::test]
 async fn what_is_ignored_in_a_file_is_known_with_its_line() {
-    let situation = with("port: 1\npassword: !Pa55word\n---\nport: 2\n");
-    assert_eq!(situation.source.load().await.unwrap(), document("port: 1\npassword: ''"));
+    let fixture = with_file("port: 1\npassword: !Pa55word\n---\nport: 2\n");
+    assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\npassword: ''"));
     let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
-    let lines = || situation.source.0.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
+    let lines = || fixture.source.0.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
     assert_eq!(lines(), [2, 3]);
-    fs::write(situation.file(), "port: 1\n").unwrap();
-    situation.source.load().await.unwrap();
+    fs::write(fixture.file(), "port: 1\n").unwrap();
+    fixture.source.load().await.unwrap();
     assert!(lines().is_empty());
 }
 
 #[tokio::test]
 async fn only_if_nothing_is_stored() {
-    let situation = nothing_there();
+    let fixture = without_file();
     let (one, two) = (document("port: 1"), document("port: 2"));
-    assert_eq!(situation.source.save_if(&one, 5).await.unwrap_err().kind(), ErrorKind::Unsupported);
-    situation.source.save_if(&one, 0).await.unwrap();
-    assert_eq!(situation.source.save_if(&two, 0).await.unwrap_err().kind(), ErrorKind::Conflict);
-    assert_eq!(situation.source.load().await.unwrap(), one);
+    assert_eq!(fixture.source.save_if(&one, 5).await.unwrap_err().kind(), ErrorKind::Unsupported);
+    fixture.source.save_if(&one, 0).await.unwrap();
+    assert_eq!(fixture.source.save_if(&two, 0).await.unwrap_err().kind(), ErrorKind::Conflict);
+    assert_eq!(fixture.source.load().await.unwrap(), one);
 }
 
 #[tokio::test]
@@ -167,11 +167,11 @@ async fn files_are_read_as_people_save_them() {
         "---\nserver:\n  port: 8080\nname: web\n...\n",
         "server.port: 8080\nname: web\n",
     ] {
-        let read = with(text).source.load().await;
+        let read = with_file(text).source.load().await;
         assert_eq!(read.map(|document| document.flat()).ok(), Some(expected.flat()), "{text:?}");
     }
     for empty in ["", "\n", "# nothing yet\n", "\u{feff}", "---\n"] {
-        assert_eq!(with(empty).source.load().await.ok(), Some(Document::default()), "{empty:?}");
+        assert_eq!(with_file(empty).source.load().await.ok(), Some(Document::default()), "{empty:?}");
     }
 }
 
@@ -187,8 +187,8 @@ async fn an_error_names_file_line_and_column_and_no_value() {
         ("hush", "line 1"),
         ("- hush", "line 1"),
     ] {
-        let situation = with(text);
-        let error = situation.refused().await;
+        let fixture = with_file(text);
+        let error = fixture.load_error().await;
         assert_eq!(error.kind(), ErrorKind::Malformed);
         let message = error.to_string();
         println!("{message}");
@@ -201,11 +201,11 @@ async fn an_error_names_file_line_and_column_and_no_value() {
 
 #[tokio::test]
 async fn a_path_that_is_not_a_file_or_an_invalid_name_is_refused() {
-    let situation = nothing_there();
-    fs::create_dir_all(situation.file()).unwrap();
-    assert_eq!(situation.refused().await.kind(), ErrorKind::InvalidArgument);
+    let fixture = without_file();
+    fs::create_dir_all(fixture.file()).unwrap();
+    assert_eq!(fixture.load_error().await.kind(), ErrorKind::InvalidArgument);
     assert!(FileSource::new("", "a/b").unwrap_err().to_string().contains("name"));
     assert_eq!(FileSource::new("", "/").unwrap().name(), "config.yaml");
     let same_path = document("Port: 1\nport: 2");
-    assert_eq!(situation.source.save(&same_path).await.unwrap_err().kind(), ErrorKind::InvalidArgument);
+    assert_eq!(fixture.source.save(&same_path).await.unwrap_err().kind(), ErrorKind::InvalidArgument);
 }

@@ -9,7 +9,7 @@ use std::char::decode_utf16;
 use crate::config::change::Change;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
-use crate::config::yaml::{self, Parsed, YamlError};
+use crate::config::yaml::{self, ParsedYaml, YamlError};
 
 /// The letters that have the same byte in all Windows code pages for Latin scripts (1250, 1252, 1254, 1257, 1258).
 const SAME_LETTERS: [(u8, char); 11] = [
@@ -36,7 +36,7 @@ pub(super) struct FileText {
     text: String,
     encoding: Encoding,
     has_byte_order_mark: bool,
-    unreadable: Vec<Unreadable>,
+    unreadable: Vec<UnreadableByte>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ enum Encoding {
 
 /// A byte that cannot be read, with its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Unreadable {
+struct UnreadableByte {
     line: usize,
     column: usize,
     byte: u8,
@@ -121,7 +121,7 @@ fn from_utf8(bytes: &[u8], has_byte_order_mark: bool) -> Result<FileText, YamlEr
         for byte in chunk.invalid() {
             let readable = letter(bytes.get(at..).unwrap_or_default()).filter(|_| is_code_page);
             if readable.is_none() {
-                file.unreadable.push(Unreadable { line, column, byte: *byte });
+                file.unreadable.push(UnreadableByte { line, column, byte: *byte });
             }
             if file.unreadable.len() > MAX_MARKS {
                 return Err(unreadable_at((line, column)));
@@ -151,7 +151,7 @@ fn unreadable_at((line, column): (usize, usize)) -> YamlError {
 
 impl FileText {
     /// Parses the text as yaml.v2 does. Fails if a value contains an unreadable byte.
-    pub(super) fn parse(&self) -> Result<Parsed, YamlError> {
+    pub(super) fn parse(&self) -> Result<ParsedYaml, YamlError> {
         let parsed = yaml::read(&self.text).map_err(|error| self.explain(error))?;
         match self.unreadable.is_empty() {
             true => Ok(parsed),
@@ -171,7 +171,7 @@ impl FileText {
                 for c in chars {
                     let same = || SAME_LETTERS.iter().find(|(_, letter)| *letter == c).map(|(byte, _)| *byte);
                     match self.unreadable_byte(c) {
-                        Some(Unreadable { byte, .. }) => bytes.push(*byte),
+                        Some(UnreadableByte { byte, .. }) => bytes.push(*byte),
                         None if c.is_ascii() => bytes.push(c as u8),
                         None if self.encoding == Encoding::CodePage => bytes.push(same()?),
                         None => bytes.extend(c.encode_utf8(&mut [0; 4]).bytes()),
@@ -183,7 +183,7 @@ impl FileText {
     }
 
     /// The unreadable byte that a private-use character stands for.
-    fn unreadable_byte(&self, mark: char) -> Option<&Unreadable> {
+    fn unreadable_byte(&self, mark: char) -> Option<&UnreadableByte> {
         self.unreadable.get(u32::from(mark).checked_sub(FIRST_MARK)? as usize)
     }
 
@@ -194,7 +194,7 @@ impl FileText {
             let has_tab = line[..line.len() - content.len()].contains('\t');
             (has_tab && !content.is_empty() && !content.starts_with('#')).then_some(0)
         };
-        let wide_blank = |line: &str| line.find(":\u{a0}").map(|colon| line[..colon].chars().count() + 1);
+        let no_break_space = |line: &str| line.find(":\u{a0}").map(|colon| line[..colon].chars().count() + 1);
         let lines = || (1..).zip(self.text.lines()).skip(error.line.saturating_sub(2));
         let found =
             |what: &str, (line, column): (usize, usize)| YamlError { line, column: column + 1, what: what.to_owned() };
@@ -203,7 +203,7 @@ impl FileText {
         {
             return found("a tab: YAML is indented with spaces", place);
         }
-        match lines().take(2).find_map(|(at, line)| Some((at, wide_blank(line)?))) {
+        match lines().take(2).find_map(|(at, line)| Some((at, no_break_space(line)?))) {
             Some(place) => found("a no-break space after ':': write an ordinary space", place),
             None => error,
         }

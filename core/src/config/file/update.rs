@@ -32,19 +32,19 @@ impl FileState {
     pub(super) fn create(&self, document: &Document) -> Result<Document> {
         check(SAVE, document.nested()).map_err(|error| error.with_key(&self.shown))?;
         let content = document.to_yaml();
-        let new = NewFile::write(&self.file, content.as_bytes()).map_err(|error| self.unsaved(error))?;
+        let new = NewFile::write(&self.file, content.as_bytes()).map_err(|error| self.save_error(error))?;
         match new.create() {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 Err(self.error(SAVE, ErrorKind::Conflict).with_detail("the file exists"))
             }
-            Err(error) => Err(self.unsaved(error)),
+            Err(error) => Err(self.save_error(error)),
             Ok(()) => self.parse(content.as_bytes()),
         }
     }
 
     pub(super) fn edit(&self, edit: &Edit) -> Result<Document> {
         let had_values = edit.known.as_ref().is_some_and(|known| !known.is_empty());
-        if had_values && self.existing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
+        if had_values && self.none_if_missing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
             std::thread::sleep(WRITE_GRACE_PERIOD);
         }
         self.update(None, |stored| edit.changes(stored?))
@@ -59,7 +59,7 @@ impl FileState {
         changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>,
     ) -> Result<Document> {
         for _ in 0..MAX_TRIES {
-            let bytes = self.existing(self.read())?;
+            let bytes = self.none_if_missing(self.read())?;
             let written = bytes.as_deref().filter(|bytes| !bytes.is_empty());
             let stored = written.map(|bytes| self.parse(bytes)).transpose();
             let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
@@ -82,14 +82,14 @@ impl FileState {
                 }
                 yaml::write_document_as_written(&wanted).into_bytes()
             });
-            let new = NewFile::write(&self.file, &content).map_err(|error| self.unsaved(error))?;
-            if self.existing(self.read_now())? != bytes {
+            let new = NewFile::write(&self.file, &content).map_err(|error| self.save_error(error))?;
+            if self.none_if_missing(self.read_now())? != bytes {
                 continue;
             }
             let saved = if bytes.is_some() { new.replace() } else { new.create() };
             match saved {
                 Err(error) if bytes.is_none() && error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(self.unsaved(error)),
+                Err(error) => return Err(self.save_error(error)),
                 Ok(()) => return self.parse(&content),
             }
         }
@@ -97,7 +97,7 @@ impl FileState {
     }
 
     /// The content of the file; None if there is no file.
-    fn existing(&self, read: Result<Vec<u8>>) -> Result<Option<Vec<u8>>> {
+    fn none_if_missing(&self, read: Result<Vec<u8>>) -> Result<Option<Vec<u8>>> {
         match read {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             read => read.map(Some).map_err(|error| error.with_op(SAVE)),
@@ -105,11 +105,11 @@ impl FileState {
     }
 
     /// The error for a failed write of the file.
-    fn unsaved(&self, error: io::Error) -> Error {
+    fn save_error(&self, error: io::Error) -> Error {
         if error.kind() == io::ErrorKind::ResourceBusy {
             let why = "this file is mounted by itself and cannot be replaced: mount its directory instead";
             return self.error(SAVE, ErrorKind::ReadOnly).with_detail(why);
         }
-        self.failed(SAVE, error)
+        self.io_error(SAVE, error)
     }
 }

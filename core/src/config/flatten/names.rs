@@ -8,7 +8,7 @@ use crate::config::raw_value::{RawMap, RawValue};
 
 /// The keys that a path is read as, unless the leaf has a name: its parts. A path with an empty part or too many parts
 /// is one key.
-pub(crate) fn natural(path: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn split_path(path: &str) -> impl Iterator<Item = &str> {
     let is_one_key = path.split('.').any(str::is_empty) || path.split('.').nth(MAX_DEPTH).is_some();
     let parts = if is_one_key { None } else { Some(path.split('.')) };
     parts.into_iter().flatten().chain(is_one_key.then_some(path))
@@ -70,7 +70,7 @@ impl Names {
         if first.is_some_and(|at| self.dotted.contains(&path[..at])) {
             keys.push(rest.to_owned());
         } else {
-            keys.extend(natural(rest).map(str::to_owned));
+            keys.extend(split_path(rest).map(str::to_owned));
         }
         keys
     }
@@ -78,7 +78,7 @@ impl Names {
 
 fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
     let Some((key, rest)) = keys.split_first() else { return };
-    let gives_way = |value: &RawValue| match value {
+    let is_null_or_empty = |value: &RawValue| match value {
         RawValue::Scalar { value, .. } => value.is_null(),
         RawValue::Map(map) => map.entries.is_empty(),
         RawValue::List(_) | RawValue::Variable { .. } => false,
@@ -86,7 +86,7 @@ fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
     if !rest.is_empty() {
         let new = || RawValue::Map(RawMap { from_dots, ..RawMap::default() });
         let slot = map.entries.entry(key.clone()).or_insert_with(new);
-        if gives_way(slot) && !matches!(slot, RawValue::Map(_)) {
+        if is_null_or_empty(slot) && !matches!(slot, RawValue::Map(_)) {
             *slot = new();
         }
         return match slot {
@@ -104,7 +104,7 @@ fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
             }
         }
         (Some(RawValue::Map(below)), value) if !below.entries.is_empty() => {
-            if !gives_way(&value) {
+            if !is_null_or_empty(&value) {
                 let below = std::mem::take(&mut below.entries);
                 map.entries.insert(key.clone(), value);
                 map.entries.extend(below.into_iter().map(|(name, value)| (format!("{key}.{name}"), value)));

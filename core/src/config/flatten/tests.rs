@@ -51,7 +51,7 @@ fn map<const N: usize>(entries: [(&str, Value); N]) -> Map {
     entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
-fn refused(root: Map) -> String {
+fn flatten_error(root: Map) -> String {
     let error = flatten("config.save", &root, None).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::InvalidArgument);
     error.to_string()
@@ -111,13 +111,13 @@ fn an_empty_document_is_one_leaf() {
 
 #[test]
 fn what_would_not_round_trip_is_refused_by_name() {
-    let twice = refused(map([("m", map([("Port", 1.into()), ("port", 2.into())]).into())]));
+    let twice = flatten_error(map([("m", map([("Port", 1.into()), ("port", 2.into())]).into())]));
     assert!(twice.contains("\"m.port\" and \"m.Port\" would be one key in etcd, \"m.port\""), "{twice}");
-    let dotted = refused(map([("a.b", 1.into()), ("a", map([("b", 2.into())]).into())]));
+    let dotted = flatten_error(map([("a.b", 1.into()), ("a", map([("b", 2.into())]).into())]));
     assert!(dotted.contains("\"a.b\" and \"a.b\" would be one key"), "{dotted}");
-    let empty = refused(map([("a", map([("", 1.into())]).into())]));
+    let empty = flatten_error(map([("a", map([("", 1.into())]).into())]));
     assert!(empty.contains("\"a.\" has an empty key"), "{empty}");
-    let nul = refused(map([("a\0", 1.into())]));
+    let nul = flatten_error(map([("a\0", 1.into())]));
     assert!(nul.contains("has a NUL in a key"), "{nul}");
 }
 
@@ -127,8 +127,8 @@ fn a_document_nested_too_deeply_is_refused() {
         (0..levels).fold(innermost, |inner, _| Value::Map(map([("a", inner)]))).as_map().unwrap().clone()
     };
     assert!(flatten("test", &nested(MAX_DEPTH, 1.into()), None).is_ok());
-    assert!(refused(nested(MAX_DEPTH + 1, 1.into())).contains("nested too deeply"));
-    assert!(refused(nested(MAX_DEPTH, vec![].into())).contains("nested too deeply"));
+    assert!(flatten_error(nested(MAX_DEPTH + 1, 1.into())).contains("nested too deeply"));
+    assert!(flatten_error(nested(MAX_DEPTH, vec![].into())).contains("nested too deeply"));
     assert_eq!(flat(&nested(500, 1.into())).len(), 1);
 }
 

@@ -8,7 +8,7 @@ use super::kinds::without_field;
 use super::last_accepted::LastAccepted;
 use super::layers::{Generation, Layers};
 use super::merge::with_known_names;
-use super::shared_state::{Active, READ, SharedState, WRITE};
+use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags};
 use crate::config::document::Document;
@@ -45,24 +45,24 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// Conflict if the edit does not fit the known document of the base. That of [`Candidate::refuse`] for a value that
     /// does not fit its default.
     pub(super) fn merge(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
-        let candidate = Self::unchecked(shared, &mut shared.layers(), edit)?;
-        candidate.checked()
+        let candidate = Self::merge_unchecked(shared, &mut shared.layers(), edit)?;
+        candidate.check_types()
     }
 
     /// As [`Candidate::merge`] without an edit, for [`Candidate::fall_back`].
     pub(super) fn read(shared: &Arc<SharedState<V>>, fallback: Option<LastAccepted>) -> Result<Self> {
-        let candidate = Self::unchecked(shared, &mut shared.layers(), None)?;
-        Self { fallback, ..candidate }.checked()
+        let candidate = Self::merge_unchecked(shared, &mut shared.layers(), None)?;
+        Self { fallback, ..candidate }.check_types()
     }
 
-    fn checked(self) -> Result<Self> {
+    fn check_types(self) -> Result<Self> {
         match self.shared.settings().mismatches(&self.document.raw()).refusal() {
             Some(why) => self.fall_back(why),
             None => Ok(self),
         }
     }
 
-    fn unchecked(shared: &Arc<SharedState<V>>, layers: &mut Layers, edit: Option<Edit>) -> Result<Self> {
+    fn merge_unchecked(shared: &Arc<SharedState<V>>, layers: &mut Layers, edit: Option<Edit>) -> Result<Self> {
         let mut base = layers.base();
         if let Some(edit) = &edit {
             let stored = layers.sources()[0].document().map(|document| document.values());
@@ -91,8 +91,9 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         self.without_defaults.as_ref()
     }
 
-    /// Activates the configuration, unless a newer one is. If it comes from [`Engine::write`], it is stored first.
-    /// `document` is `value` converted back to a document, so it lacks values for which the caller's type has no field.
+    /// Activates the configuration, unless a newer one is active. If it comes from [`Engine::write`], it is stored
+    /// first. `document` is `value` converted back to a document, so it lacks values for which the caller's type has no
+    /// field.
     ///
     /// # Errors
     /// Those of saving, for a candidate from [`Engine::write`]. The active configuration then stays.
@@ -115,7 +116,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
                 if layers.epoch() != generation.epoch {
                     return Ok(());
                 }
-                generation = layers.saved(&saved);
+                generation = layers.on_save(&saved);
                 revisions[0] = saved.revision();
                 Some(saving)
             }
@@ -123,12 +124,12 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         };
         let (document, merged, base) = (document.nested().clone(), merged.raw(), Some(base));
         warn(&shared, &merged, &document);
-        shared.activate(Active { generation, document, merged, base, value });
+        shared.activate(ActiveConfig { generation, document, merged, base, value });
         drop(saving);
         if let Some((error, age)) = replaces {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");
             if shared.active().generation == generation {
-                shared.layers().fell_back(error, age);
+                shared.layers().on_fallback(error, age);
             }
             return Ok(());
         }
@@ -145,18 +146,18 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
         let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.epoch);
         let error = self.refuse(why);
-        let next = shared.layers().with_documents(&documents, |layers| Self::unchecked(&shared, layers, None))?;
+        let next = shared.layers().with_documents(&documents, |layers| Self::merge_unchecked(&shared, layers, None))?;
         let (merged, active) = (next.document.raw(), shared.active());
         let replaces_another = active.base.is_some() && merged != active.merged;
         if merged == refused || next.generation.epoch != epoch || replaces_another {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();
-        Self { replaces: Some((error, age)), ..next }.checked()
+        Self { replaces: Some((error, age)), ..next }.check_types()
     }
 
     /// Names each required value that is missing, and where it can be set.
-    fn missing(&self) -> String {
+    fn describe_missing(&self) -> String {
         let settings = self.shared.settings();
         let has_flags = self.shared.layers().has_flags();
         let missing = settings.required.iter().filter(|path| value_at(&self.document, &path.join(".")).is_err());
@@ -172,8 +173,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     }
 
     /// Refuses the configuration. The active one stays, and the log reports the reason. So does
-    /// [`Engine::last_error`], unless the candidate comes from [`Engine::write`]: then the stored configuration is still in
-    /// force. Returns the error for the caller of `read` or `write`.
+    /// [`Engine::last_error`], unless the candidate comes from [`Engine::write`]: then the stored configuration is
+    /// still active. Returns the error for the caller of `read` or `write`.
     ///
     /// [`Engine::last_error`]: super::engine::Engine::last_error
     /// [`Engine::write`]: super::engine::Engine::write
@@ -190,7 +191,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let blamed = self.shared.layers().blamed_by(&why.to_string());
         let mut kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
         let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
-        let missing = self.missing();
+        let missing = self.describe_missing();
         let mut detail = format!("the configuration was refused{cause}{missing}");
         let unreachable = self.shared.layers().unreachable_source().filter(|_| kind == ErrorKind::Malformed);
         if let Some((source, error)) = unreachable {
@@ -206,7 +207,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         tracing::warn!(%error, "the active configuration stays");
         let mut layers = self.shared.layers();
         if layers.epoch() == self.generation.epoch && self.edit.is_none() {
-            layers.refused(error.clone());
+            layers.on_refusal(error.clone());
         }
         error
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::shared_state::{Active, SharedState};
+use super::shared_state::{ActiveConfig, SharedState};
 
 /// A change of the active configuration.
 #[derive(Clone, Debug)]
@@ -19,7 +19,7 @@ pub struct Change<V> {
 pub struct Changes<V> {
     shared: Arc<SharedState<V>>,
     updates: watch::Receiver<()>,
-    last: Arc<Active<V>>,
+    last: Arc<ActiveConfig<V>>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Changes<V> {

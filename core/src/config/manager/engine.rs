@@ -3,6 +3,8 @@
 //! It loads, merges, stores and watches documents. Each merged document is offered to the caller as a [`Candidate`].
 //! The caller converts it to its own type, validates it, and accepts or refuses it, on any thread and at any time. The
 //! engine never waits for the caller.
+//!
+//! The base is the source in which the configuration is stored. Overlays are further sources, merged on top of it.
 
 use std::ffi::OsStr;
 use std::sync::Arc;
@@ -13,7 +15,7 @@ use super::changes::Changes;
 use super::flags::{self, Arguments, Flag, FlagOptions};
 use super::kinds::has_field;
 use super::setup::{SavedDefaults, Settings, Setup};
-use super::shared_state::{Active, READ, SharedState, WRITE};
+use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
@@ -28,8 +30,8 @@ use crate::time::Backoff;
 /// How long to wait before an unreachable base is read again.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
-/// How long a watch may be without a connection, or wait for a load, before that is an error. A restarted server is back
-/// by then.
+/// How long a watch may be without a connection, or wait for a load, before that is an error. A restarted server is
+/// back by then.
 const MAX_RECONNECT_TIME: Duration = Duration::from_secs(3);
 
 const STILL_WATCHED: &str =
@@ -39,7 +41,7 @@ const STILL_WATCHED: &str =
 pub struct Engine<V>(Arc<SharedState<V>>);
 
 /// A configuration that a program has received, as the start of a change.
-pub struct Snapshot<V>(Arc<Active<V>>);
+pub struct Snapshot<V>(Arc<ActiveConfig<V>>);
 
 impl<V> Snapshot<V> {
     /// The configuration.
@@ -112,9 +114,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         options: &FlagOptions,
     ) -> Result<Arguments<A>> {
         let flags = self.flags(options)?;
-        let (snapshot, rest) = flags::split(&flags, args)?;
+        let (values, rest) = flags::split(&flags, args)?;
         let mut layers = self.0.layers();
-        snapshot.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
+        values.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
         Ok(Arguments { rest, help: flags::help(&flags) })
     }
 
@@ -126,8 +128,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
     }
 
-    /// Records that a change handler has failed. [`Engine::last_error`] returns the error until another configuration is in
-    /// force. Returns it for the error handlers.
+    /// Records that a change handler has failed. [`Engine::last_error`] returns the error until another configuration
+    /// is active. Returns it for the error handlers.
     pub fn handler_failed(&self, why: &str) -> Error {
         let error = Error::new(ErrorKind::Internal, "config.on_change").with_key(&self.settings().name);
         let error = error.with_detail(format!("a change handler of the program has failed: {why}"));
@@ -157,8 +159,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         Candidate::read(&self.0, self.0.last_accepted(starts_watch).await)
     }
 
-    /// As [`Engine::read`], before a watch starts. If the base cannot be reached, tries again until it can, or returns a
-    /// retryable error if `waits` is false. The watch is useful also after that error.
+    /// As [`Engine::read`], before a watch starts. If the base cannot be reached, tries again until it can, or returns
+    /// a retryable error if `waits` is false. The watch is useful also after that error.
     ///
     /// # Errors
     /// See [`Engine::read`].
@@ -183,9 +185,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// others have changed since stay, and so do those that come from a layer above the base.
     ///
     /// # Errors
-    /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that cannot
-    /// be stored, that omits values that the defaults have, or that changes a list in a way that would lose stored
-    /// values or store those of another layer. Those of loading the base.
+    /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that
+    /// cannot be stored, that omits values that the defaults have, or that changes a list in a way that would lose
+    /// stored values or store those of another layer. Those of loading the base.
     ///
     /// # Cancel safety
     /// Safe.
@@ -193,7 +195,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         self.write_to(&self.snapshot(), document, false).await
     }
 
-    /// As [`Engine::write`], for a document that was made from `snapshot`, and not from the active configuration now. If
+    /// As [`Engine::write`], for a document that was made from `snapshot`, which may no longer be active. If
     /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and the former value of an
     /// overlay counts as a change by the program.
     ///
@@ -228,7 +230,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 "a removed value stays: a higher layer sets it"
             );
         }
-        let mut whole = own(wanted, &snapshot.document, &upper);
+        let mut whole = own_values(wanted, &snapshot.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
             SavedDefaults::Only(_) => whole = without(&whole, &settings.unsaved_defaults()),
@@ -251,7 +253,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             changed.retain(|leaf| leaf.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
             changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
         }
-        let foreign = settings.foreign(&snapshot.merged, snapshot.base.as_deref());
+        let foreign = settings.foreign_values(&snapshot.merged, snapshot.base.as_deref());
         let candidate =
             Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
         // After the checks of lists, whose errors say more.

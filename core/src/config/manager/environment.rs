@@ -155,15 +155,15 @@ pub(super) fn in_words(key: &str) -> String {
     name
 }
 
-/// Converts a string to the type of the default. A null default does not determine a type, so the string is kept; it can be
-/// converted to any type later.
+/// Converts a string to the type of the default. A null default does not determine a type, so the string is kept; it
+/// can be converted to any type later.
 pub(super) fn parse(text: &str, default: &Value) -> Result<RawValue, &'static str> {
     let node = Node::from(text);
     let value = match default {
         Value::Bool(_) => bool::deserialize(node).map(Value::from).map_err(|_| "must be true or false")?,
         Value::Int(_) | Value::Uint(_) => {
-            let whole = i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from));
-            whole.map_err(|_| "must be an integer")?
+            let integer = i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from));
+            integer.map_err(|_| "must be an integer")?
         }
         Value::Float(_) => f64::deserialize(node).map(Value::from).map_err(|_| "must be a number")?,
         Value::Text(_) => text.into(),

@@ -36,7 +36,8 @@ impl FlagOptions {
     }
 
     /// Hides the default of the value at a path, or of all values below it. That also happens without this if the path
-    /// contains a word such as `password`, `secret` or `token`, or ends with `key`, and for URLs with a user or a query.
+    /// contains a word such as `password`, `secret` or `token`, or ends with `key`, and for URLs with a user or a
+    /// query.
     pub fn secret(mut self, path: &str) -> Self {
         self.secrets.push(path.to_owned());
         self
@@ -138,7 +139,8 @@ fn placeholder(default: &Value) -> &'static str {
     }
 }
 
-/// Documents have no type for durations, so this goes by the form: that of Go, or that of ISO 8601, which pydantic writes.
+/// Documents have no type for durations, so this goes by the form: that of Go, or that of ISO 8601, which pydantic
+/// writes.
 fn is_duration(default: &str) -> bool {
     // `512m` is more likely an amount of memory.
     let is_amount =
@@ -161,7 +163,8 @@ fn may_contain_secret(value: &Value) -> bool {
 }
 
 impl Flag {
-    /// For a program whose defaults count as its type: if the default is a duration as Go writes it, values must be too.
+    /// For a program whose defaults count as its type: if the default is a duration as Go writes it, values must be
+    /// too.
     pub(super) fn make_strict(&mut self) {
         self.needs_duration = self.default.as_str().is_some_and(|it| is_duration(it) && parse_duration(it).is_some());
     }
@@ -172,12 +175,12 @@ impl Flag {
     /// InvalidArgument, with the name of the flag and without the value.
     pub(super) fn value(&self, text: &str) -> Result<RawValue> {
         if self.needs_duration && parse_duration(text).is_none() {
-            return Err(self.refused("must be a duration with a unit, such as 30s or 1h30m"));
+            return Err(self.invalid_value("must be a duration with a unit, such as 30s or 1h30m"));
         }
-        parse(text, &self.default).map_err(|why| self.refused(why))
+        parse(text, &self.default).map_err(|why| self.invalid_value(why))
     }
 
-    fn refused(&self, why: &str) -> Error {
+    fn invalid_value(&self, why: &str) -> Error {
         Error::invalid(OP, &self.name, why)
     }
 }
@@ -220,10 +223,10 @@ pub(super) fn split<A: AsRef<OsStr>>(
             None if flag.placeholder.is_empty() => Some("true".to_owned()),
             None => {
                 let next = args.next().filter(|next| !next.as_ref().as_encoded_bytes().starts_with(b"--"));
-                next.ok_or_else(|| flag.refused("needs a value"))?.as_ref().to_str().map(str::to_owned)
+                next.ok_or_else(|| flag.invalid_value("needs a value"))?.as_ref().to_str().map(str::to_owned)
             }
         };
-        given.push((flag, flag.value(&value.ok_or_else(|| flag.refused("must be UTF-8"))?)?));
+        given.push((flag, flag.value(&value.ok_or_else(|| flag.invalid_value("must be UTF-8"))?)?));
     }
     Ok((given, rest))
 }

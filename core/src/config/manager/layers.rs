@@ -78,13 +78,13 @@ impl Layers {
     }
 
     /// Starts a watch, which lasts while `alive` does.
-    pub(super) fn watched(&mut self, source: usize, alive: &Arc<()>, watch: &dyn SourceWatch) {
+    pub(super) fn set_watch(&mut self, source: usize, alive: &Arc<()>, watch: &dyn SourceWatch) {
         self.sources[source].set_watch(alive, watch);
     }
 
     /// Applies the result of a load that started at `version`. Returns false if the source must be loaded again.
-    pub(super) fn loaded(&mut self, source: usize, version: u64, document: Option<Document>) -> bool {
-        let is_known = self.update(source, |state| state.loaded(version, document));
+    pub(super) fn on_load(&mut self, source: usize, version: u64, document: Option<Document>) -> bool {
+        let is_known = self.update(source, |state| state.on_load(version, document));
         if is_known {
             self.problems.remove(Problem::Source(source));
         }
@@ -92,20 +92,20 @@ impl Layers {
     }
 
     /// Records that a source could not be loaded.
-    pub(super) fn not_loaded(&mut self, source: usize, error: &Error) {
-        // A watch continues after an outage, but does not report a document that has not changed. So nothing would solve
-        // this problem.
+    pub(super) fn on_load_error(&mut self, source: usize, error: &Error) {
+        // A watch continues after an outage, but does not report a document that has not changed. So nothing would
+        // solve this problem.
         if !self.sources[source].is_watched() || error.kind() == ErrorKind::Closed {
             self.problems.add(Problem::Source(source), error.clone());
         }
     }
 
-    /// Applies what the watch on a source has reported. If the base is deleted, its document is kept: a program must not
-    /// fall back to its defaults because a file is gone.
-    pub(super) fn reported(&mut self, source: usize, change: Result<ConfigChange>) -> Result<()> {
+    /// Applies what the watch on a source has reported. If the base is deleted, its document is kept: a program must
+    /// not fall back to its defaults because a file is gone.
+    pub(super) fn on_watch_result(&mut self, source: usize, change: Result<ConfigChange>) -> Result<()> {
         match change {
             Ok(change) => {
-                self.update(source, |state| state.changed(change, source == 0));
+                self.update(source, |state| state.on_change(change, source == 0));
                 self.problems.remove(Problem::Source(source));
                 Ok(())
             }
@@ -133,21 +133,21 @@ impl Layers {
     }
 
     /// Records a document that was saved to the base. Returns the generation of the configuration with it.
-    pub(super) fn saved(&mut self, document: &Document) -> Generation {
-        self.sources[0].saved(document);
+    pub(super) fn on_save(&mut self, document: &Document) -> Generation {
+        self.sources[0].on_save(document);
         self.problems.remove(Problem::Source(0));
         self.next_generation()
     }
 
-    pub(super) fn refused(&mut self, error: Error) {
+    pub(super) fn on_refusal(&mut self, error: Error) {
         let error = if self.is_last_accepted { error.with_addition("the last accepted one applies") } else { error };
         self.problems.add(Problem::Refusal, error);
     }
 
     /// Records that the last accepted configuration is active, because of this refusal.
-    pub(super) fn fell_back(&mut self, refusal: Error, age: Duration) {
+    pub(super) fn on_fallback(&mut self, refusal: Error, age: Duration) {
         (self.outdated, self.is_last_accepted) = (Some((BootTime::now(), age)), true);
-        self.refused(refusal);
+        self.on_refusal(refusal);
     }
 
     /// Calls `look` with these documents in place of the known ones.
@@ -155,7 +155,7 @@ impl Layers {
         let state = |(known, document): (&SourceState, &Option<Document>)| {
             let known = || known.document().map(|raw| Document::from_raw((**raw).clone()));
             let mut state = SourceState::default();
-            state.loaded(0, document.clone().or_else(known));
+            state.on_load(0, document.clone().or_else(known));
             state
         };
         let replaced = self.sources.iter().zip(documents).map(state).collect();

@@ -28,7 +28,8 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     for (key, value) in upper.entries {
         match (lower.entries.get_mut(&key), value) {
             (Some(RawValue::Map(lower)), RawValue::Map(upper)) => merge_into(lower, upper),
-            // An empty text is `server:` with everything below it commented out. It must not remove the server's values.
+            // An empty text is `server:` with everything below it commented out. It must not remove the server's
+            // values.
             (Some(RawValue::Map(lower)), RawValue::Scalar { value: Value::Null, text }) => {
                 lower.is_cleared |= text.as_deref() != Some("");
             }

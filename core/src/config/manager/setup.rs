@@ -44,8 +44,8 @@ pub struct Setup {
     pub variants: Vec<(Vec<String>, Variant)>,
     /// The paths of the maps of the defaults that are variants of a union, but have no tag field.
     pub untagged: Vec<Vec<String>>,
-    /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a value
-    /// without quotes is.
+    /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a
+    /// value without quotes is.
     pub is_typed: bool,
     /// Whether the defaults count as a type, for a caller without one: values of another kind are refused, and writing
     /// does not remove stored values that they have no field for.
@@ -146,7 +146,7 @@ impl Settings {
     }
 
     /// The values of `merged` that come neither from `base` nor from a default that may be saved.
-    pub(super) fn foreign(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
+    pub(super) fn foreign_values(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
         let public = match &self.saved_defaults {
             SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => public.raw(),
             SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),

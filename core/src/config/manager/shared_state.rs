@@ -21,7 +21,7 @@ pub(super) struct SharedState<V> {
     settings: Settings,
     default_value: V,
     layers: Mutex<Layers>,
-    active: ArcSwap<Active<V>>,
+    active: ArcSwap<ActiveConfig<V>>,
     former_values: Mutex<FormerValues>,
     /// Signals that the active configuration has changed.
     updates: watch::Sender<()>,
@@ -30,7 +30,7 @@ pub(super) struct SharedState<V> {
 }
 
 /// A configuration that was accepted.
-pub(super) struct Active<V> {
+pub(super) struct ActiveConfig<V> {
     pub(super) generation: Generation,
     /// The configuration as the caller has converted it.
     pub(super) document: Map,
@@ -41,7 +41,7 @@ pub(super) struct Active<V> {
     pub(super) value: V,
 }
 
-impl<V> Active<V> {
+impl<V> ActiveConfig<V> {
     fn of_defaults(generation: Generation, defaults: &Document, value: V) -> Self {
         Self { generation, document: defaults.nested().clone(), merged: defaults.raw(), base: None, value }
     }
@@ -51,7 +51,7 @@ impl<V: Clone> SharedState<V> {
     /// Nothing is read yet, and the defaults are active.
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
         let layers = Layers::new(settings.sources.len());
-        let active = Active::of_defaults(Generation::default(), &settings.defaults, defaults.clone());
+        let active = ActiveConfig::of_defaults(Generation::default(), &settings.defaults, defaults.clone());
         Arc::new(Self {
             settings,
             default_value: defaults,
@@ -75,7 +75,7 @@ impl<V: Clone> SharedState<V> {
         locked(&self.former_values)
     }
 
-    pub(super) fn active(&self) -> Arc<Active<V>> {
+    pub(super) fn active(&self) -> Arc<ActiveConfig<V>> {
         self.active.load_full()
     }
 
@@ -115,8 +115,8 @@ impl<V: Clone> SharedState<V> {
         merged
     }
 
-    /// Activates an accepted configuration, unless a newer one is.
-    pub(super) fn activate(&self, accepted: Active<V>) {
+    /// Activates an accepted configuration, unless a newer one is active.
+    pub(super) fn activate(&self, accepted: ActiveConfig<V>) {
         let mut layers = self.layers();
         let before = self.active();
         let (new, old) = (accepted.generation, before.generation);
@@ -126,7 +126,7 @@ impl<V: Clone> SharedState<V> {
                 layers.forget_handler_failure();
                 let has_overlays = self.settings.sources.len() > 1;
                 if has_overlays && let Some(base) = &before.base {
-                    let foreign = self.settings.foreign(&before.merged, Some(base));
+                    let foreign = self.settings.foreign_values(&before.merged, Some(base));
                     self.former_values().record(&foreign, &before.document, &accepted.document);
                 }
             }
@@ -138,7 +138,7 @@ impl<V: Clone> SharedState<V> {
     /// Returns to the initial state.
     pub(super) fn reset(&self) {
         let mut layers = self.layers();
-        let defaults = Active::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
+        let defaults = ActiveConfig::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
         *self.former_values() = FormerValues::default();
         self.active.store(Arc::new(defaults));
         self.updates.send_replace(());

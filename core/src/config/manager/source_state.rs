@@ -84,7 +84,7 @@ impl SourceState {
 
     /// Applies the result of a load that started at `version`. Returns false if a newer document arrived in the
     /// meantime and the revisions do not say which is newer. Then the source must be loaded again.
-    pub(super) fn loaded(&mut self, version: u64, document: Option<Document>) -> bool {
+    pub(super) fn on_load(&mut self, version: u64, document: Option<Document>) -> bool {
         let revision = document.as_ref().map_or(0, Document::revision);
         if self.version != version && (revision == 0 || revision < self.revision) {
             return revision != 0;
@@ -93,12 +93,12 @@ impl SourceState {
         true
     }
 
-    pub(super) fn saved(&mut self, document: &Document) {
+    pub(super) fn on_save(&mut self, document: &Document) {
         self.set(Some(document), document.revision());
     }
 
     /// Applies a change that the watch has reported. `keeps` says whether the document is kept when it was deleted.
-    pub(super) fn changed(&mut self, change: ConfigChange, keeps: bool) {
+    pub(super) fn on_change(&mut self, change: ConfigChange, keeps: bool) {
         // The change is older than what was saved or loaded since; newer ones will follow. Revisions also decrease
         // after a restore of the store, but then they are lower than the last one that the watch reported.
         let is_late = change.revision < self.revision && change.revision >= self.watched && self.age_then.is_none();

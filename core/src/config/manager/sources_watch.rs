@@ -51,7 +51,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         let alive = Arc::default();
         let mut layers = shared.layers();
         for (at, watch) in &sources {
-            layers.watched(*at, &alive, watch.as_ref());
+            layers.set_watch(*at, &alive, watch.as_ref());
         }
         let (epoch, updates) = (layers.epoch(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
@@ -105,11 +105,11 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     // The source was loaded or saved meanwhile, and without revisions it is unknown which document is
                     // newer. A new watch starts with the newest one.
                     let watch = self.shared.settings().sources[source].watch()?;
-                    layers.watched(source, &self.alive, watch.as_ref());
+                    layers.set_watch(source, &self.alive, watch.as_ref());
                     self.sources[which].1 = watch;
                     continue;
                 }
-                let reported = layers.reported(source, change);
+                let reported = layers.on_watch_result(source, change);
                 self.versions[source] = layers.sources()[source].version();
                 reported
             };

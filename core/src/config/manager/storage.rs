@@ -1,4 +1,5 @@
-//! Loads all sources of a configuration, and saves to its base.
+//! Loads all sources of a configuration, and saves to its base: source 0, on top of which the others (overlays) are
+//! merged.
 
 use std::time::Duration;
 
@@ -69,18 +70,18 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             let loaded = match source {
                 0 if missing_base == MissingBase::SaveDefaults => self.base_or_defaults().await,
                 0 => self.stored_base().await,
-                overlay => self.stored(overlay, OVERLAY_SAVE_GRACE_PERIOD).await,
+                overlay => self.load_stored(overlay, OVERLAY_SAVE_GRACE_PERIOD).await,
             };
             let mut layers = self.layers();
             if layers.epoch() != epoch {
                 return Err(Error::new(ErrorKind::Cancelled, READ).with_detail("the manager was reset"));
             }
-            let error = match loaded.map(|document| layers.loaded(source, version, document)) {
+            let error = match loaded.map(|document| layers.on_load(source, version, document)) {
                 Ok(true) => return Ok(()),
                 Ok(false) => continue,
                 Err(error) => error,
             };
-            layers.not_loaded(source, &error);
+            layers.on_load_error(source, &error);
             if source == 0 || !error.is_retryable() {
                 return Err(error);
             }
@@ -104,12 +105,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     async fn stored_base(&self) -> Result<Option<Document>> {
         // A program that starts without a file need not wait for one.
         let may_be_missing = self.settings().is_file && !self.has_values(0);
-        self.stored(0, if may_be_missing { Duration::ZERO } else { SAVE_GRACE_PERIOD }).await
+        self.load_stored(0, if may_be_missing { Duration::ZERO } else { SAVE_GRACE_PERIOD }).await
     }
 
     /// Loads the document of a source. If its values are gone, waits for `grace_period` and loads it again: somebody
     /// may be rewriting them. Many programs delete or truncate a file first.
-    async fn stored(&self, source: usize, grace_period: Duration) -> Result<Option<Document>> {
+    async fn load_stored(&self, source: usize, grace_period: Duration) -> Result<Option<Document>> {
         let had_values = self.has_values(source);
         let load = async || match self.settings().sources[source].load().await {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

@@ -36,13 +36,13 @@ where
         else {
             continue;
         };
-        if used(&best, path, given) == Some(given.entries.len()) {
+        if count_used_values(&best, path, given) == Some(given.entries.len()) {
             continue;
         }
         let before = std::mem::replace(place, RawValue::Map(given.clone()));
         let RawValue::Map(root) = &merged else { return best };
         let other = read_with_strings(root, hints.defaults);
-        if used(&other, path, given) > used(&best, path, given) {
+        if count_used_values(&other, path, given) > count_used_values(&best, path, given) {
             best = other;
         } else if let Some(place) = value_at(&mut merged, path) {
             *place = before;
@@ -52,7 +52,7 @@ where
 }
 
 /// How many of the given values the enum at a path contains; None if the document could not be converted.
-fn used<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMap) -> Option<usize> {
+fn count_used_values<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMap) -> Option<usize> {
     let document = Document::from_serialize(read.as_ref().ok()?).ok()?;
     let found = path.iter().try_fold(document.nested(), |map, key| map.get(key).and_then(Value::as_map));
     let names: Vec<String> = found.into_iter().flat_map(Map::keys).map(|key| fold(key)).collect();
@@ -61,7 +61,8 @@ fn used<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMa
 
 fn read_with_strings<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {
     T::deserialize(Node::from(merged)).or_else(|error| {
-        // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults do.
+        // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults
+        // do.
         let mut texts = merged.clone();
         texts.expect_strings_of(defaults);
         T::deserialize(Node::from(&texts)).map_err(|_| error)

@@ -1,5 +1,5 @@
-//! Keeps the secrets of other layers than the base out of a write, also where they look like a change by the program.
-//! No I/O.
+//! Keeps the secrets of other layers than the base (the source that is written to) out of a write, also where they look
+//! like a change by the program. No I/O.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -16,7 +16,7 @@ const MAX_FORMER_VALUES: usize = 256;
 
 /// A key that ends with one of these, or with its plural, has a secret. The rule for help texts is broader, because a
 /// wrong guess costs nothing there.
-const SECRET_ENDINGS: [&str; 14] = [
+const SECRET_SUFFIXES: [&str; 14] = [
     "password",
     "passwd",
     "passphrase",
@@ -128,7 +128,7 @@ struct Scalar {
 
 impl Scalar {
     fn is_secret(&self) -> bool {
-        let is_singular = |key: &str| SECRET_ENDINGS.iter().any(|end| key.ends_with(end)) || key == "pass";
+        let is_singular = |key: &str| SECRET_SUFFIXES.iter().any(|end| key.ends_with(end)) || key == "pass";
         let is_plural = |key: &str| fold(key).strip_suffix('s').is_some_and(is_singular);
         // `max_tokens` is a number.
         let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));

@@ -16,7 +16,7 @@ const MAX_ALIASED: usize = 400_000;
 const MAX_REPEATED_KEYS: usize = 10;
 
 /// The result of parsing a YAML text.
-pub(crate) struct Parsed {
+pub(crate) struct ParsedYaml {
     pub(crate) value: RawValue,
     /// Warnings about probable mistakes in a text that is still valid.
     pub(crate) warnings: Vec<YamlError>,
@@ -31,11 +31,11 @@ pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
 }
 
 /// As [`parse`], with the text of each scalar.
-pub(crate) fn read(text: &str) -> Result<Parsed, YamlError> {
+pub(crate) fn read(text: &str) -> Result<ParsedYaml, YamlError> {
     let mut tree = Tree::read(text, MAX_NODES)?;
     let mut warnings = std::mem::take(&mut tree.warnings);
     warnings.extend(tree.nodes().iter().filter_map(|node| repeated_key(&tree, node)).take(MAX_REPEATED_KEYS));
-    Ok(Parsed { value: root(&tree)?, warnings })
+    Ok(ParsedYaml { value: root(&tree)?, warnings })
 }
 
 /// The warning about the first key that a map has twice.

@@ -34,10 +34,10 @@ pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Option<String> {
     change::apply(&mut new, changes);
     // An unquoted string may be read back longer or shorter, for example if a comment follows it. So if the first
     // attempt fails, the second one quotes the strings.
-    [true, false].into_iter().find_map(|is_free| edit(text, &new, is_free))
+    [true, false].into_iter().find_map(|may_omit_quotes| edit(text, &new, may_omit_quotes))
 }
 
-fn edit(text: &str, new: &Map, is_free: bool) -> Option<String> {
+fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
     let newline =
         if text.lines().next().is_some_and(|line| text[line.len()..].starts_with("\r\n")) { "\r\n" } else { "\n" };
     let mut edited = text.to_owned();
@@ -51,7 +51,7 @@ fn edit(text: &str, new: &Map, is_free: bool) -> Option<String> {
                 |text: &&str| Tree::read(text, MAX_NODES).is_ok_and(|tree| document(&tree).as_ref() == Some(new));
             return Some(shorter.filter(is_same).map_or_else(|| edited.clone(), str::to_owned));
         }
-        let layout = Layout { is_free, ..slots::layout(&tree) };
+        let layout = Layout { may_omit_quotes, ..slots::layout(&tree) };
         let mut editor = Editor::new(&tree, layout, newline, pass > 1);
         match tree.node(0) {
             Some(root) if matches!(root.kind, Kind::Map(_)) && !(root.is_flow && old.is_empty()) => {

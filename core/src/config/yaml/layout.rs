@@ -13,7 +13,7 @@ pub(super) struct Layout {
     /// The indent of a list's `-`, relative to its key. None: a list of simple values is written in brackets.
     pub(super) list: Option<usize>,
     /// Whether a string may be written as a block (`|`), and without quotes where the value that it replaces had none.
-    pub(super) is_free: bool,
+    pub(super) may_omit_quotes: bool,
 }
 
 /// Writes a document for people.
@@ -22,7 +22,7 @@ pub(crate) fn write_document(root: &Map) -> String {
 }
 
 impl Layout {
-    pub(super) const DEFAULT: Self = Self { step: 2, list: None, is_free: true };
+    pub(super) const DEFAULT: Self = Self { step: 2, list: None, may_omit_quotes: true };
 
     /// Writes the entries of a map as lines with this indent.
     pub(super) fn entries(&self, entries: &Map, column: usize) -> String {
@@ -82,7 +82,7 @@ impl Layout {
                     join(out, start, column);
                 }
             }
-            Value::Text(value) if self.is_free && value.trim_end_matches('\n').contains('\n') => {
+            Value::Text(value) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
                 match text::literal(value, self.step) {
                     Some(lines) => out.push_str(&lines.after(column + self.step)),
                     None => out.push_str(&format!(" {}\n", quoted(value))),
@@ -106,7 +106,7 @@ impl Layout {
     /// Writes a string on one line, with the quoting style of `like`, the text that it replaces.
     pub(super) fn text(&self, value: &str, like: &str, in_brackets: bool) -> String {
         match like.chars().next() {
-            _ if !self.is_free => quoted(value),
+            _ if !self.may_omit_quotes => quoted(value),
             // Unlike `quoted`, this leaves letters of all languages readable.
             Some('"') if text::is_printable(value) => serde_json::to_string(value).unwrap_or_else(|_| quoted(value)),
             Some('"') => quoted(value),
@@ -122,7 +122,7 @@ impl Layout {
     pub(super) fn block_text(&self, value: &str, like: &str) -> Option<Lines> {
         let folded = || text::folded(value, like);
         match like.chars().next()? {
-            _ if !self.is_free => None,
+            _ if !self.may_omit_quotes => None,
             '|' => text::literal(value, self.step),
             '>' => folded().or_else(|| text::literal(value, self.step)),
             _ => None,

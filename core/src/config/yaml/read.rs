@@ -116,7 +116,7 @@ fn offset(place: Marker) -> usize {
 }
 
 /// The position of the next character that is neither blank nor in a comment.
-pub(super) fn blank_end(text: &str, from: usize) -> usize {
+pub(super) fn skip_whitespace(text: &str, from: usize) -> usize {
     let bytes = text.as_bytes();
     let mut at = from;
     loop {
@@ -214,7 +214,7 @@ impl Reader<'_> {
             }
             // The parser reports an omitted value at a position before its `:`.
             Event::Scalar(_, ScalarStyle::Plain, _, tag) if start == end => {
-                let colon = Some(blank_end(self.text, start)).filter(|at| self.text[*at..].starts_with(':'));
+                let colon = Some(skip_whitespace(self.text, start)).filter(|at| self.text[*at..].starts_with(':'));
                 let start = colon.filter(|_| !self.is_key_next()).map_or(trimmed(start), |colon| colon + 1);
                 let tag = tag.as_ref().and(span.tag_span()).map_or(start, |tag| offset(tag.end));
                 (start.max(tag), start.max(tag))

@@ -51,14 +51,14 @@ fn number(text: &str) -> Option<Value> {
         b'.' => float(&without_underscores(text)?),
         b'0'..=b'9' | b'+' | b'-' => {
             let digits = if text.contains('_') { Cow::Owned(text.replace('_', "")) } else { Cow::Borrowed(text) };
-            whole(&digits).or_else(|| float(&digits))
+            integer(&digits).or_else(|| float(&digits))
         }
         _ => None,
     }
 }
 
 /// Reads an integer as Go's `strconv.ParseInt` and `ParseUint` do with base 0: the prefix determines the base.
-fn whole(text: &str) -> Option<Value> {
+fn integer(text: &str) -> Option<Value> {
     let (sign, digits) = match text.as_bytes().first()? {
         b'-' => ("-", &text[1..]),
         b'+' => ("+", &text[1..]),

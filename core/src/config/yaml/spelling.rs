@@ -16,16 +16,16 @@ pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { text: Some(text), .. } => text.clone(),
         RawValue::Scalar { value, text: None } => write_leaf(value),
-        _ => spelled(write_leaf(&value.value()), value),
+        _ => with_source_text(write_leaf(&value.value()), value),
     }
 }
 
 /// Writes a document for people, with the text of its scalars.
 pub(crate) fn write_document_as_written(root: &RawMap) -> String {
-    spelled(write_document(&root.values()), &RawValue::Map(root.clone()))
+    with_source_text(write_document(&root.values()), &RawValue::Map(root.clone()))
 }
 
-fn spelled(text: String, wanted: &RawValue) -> String {
+fn with_source_text(text: String, wanted: &RawValue) -> String {
     if has_own_spelling(wanted) { restore_written_form(&text, wanted).unwrap_or(text) } else { text }
 }
 

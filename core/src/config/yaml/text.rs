@@ -36,7 +36,7 @@ pub(super) fn is_printable(text: &str) -> bool {
 
 /// Writes a string as it is, `step` columns to the right of its key. None if that is impossible.
 pub(super) fn literal(text: &str, step: usize) -> Option<Lines> {
-    let (content, chomping) = chomped(text)?;
+    let (content, chomping) = chomp(text)?;
     // An indentation indicator is needed if the first line with content starts with whitespace.
     let indent =
         if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
@@ -44,7 +44,7 @@ pub(super) fn literal(text: &str, step: usize) -> Option<Lines> {
 }
 
 /// The string without its last line break, and the chomping indicator for its trailing line breaks.
-fn chomped(text: &str) -> Option<(&str, &'static str)> {
+fn chomp(text: &str) -> Option<(&str, &'static str)> {
     let content = text.trim_end_matches('\n');
     if content.is_empty() || !is_printable(text) {
         return None;
@@ -59,7 +59,7 @@ fn chomped(text: &str) -> Option<(&str, &'static str)> {
 /// Writes a string as a folded scalar (`>`), in which a line break is read as a space. Keeps the lines of `before`, the
 /// content of the file, that have not changed. None if that is impossible.
 pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
-    let (content, chomping) = chomped(text)?;
+    let (content, chomping) = chomp(text)?;
     if content.split('\n').any(|line| line.starts_with([' ', '\t'])) {
         return None;
     }
@@ -72,14 +72,14 @@ pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
             lines.push(String::new());
         }
         if !paragraph.is_empty() {
-            lines.extend(refolded(paragraph, &before));
+            lines.extend(refold(paragraph, &before));
         }
     }
     Some(Lines { header: format!(">{chomping}"), lines })
 }
 
 /// The lines of a paragraph: those at its start and its end that `before` has, and the rest on one line.
-fn refolded<'a>(paragraph: &'a str, before: &[&str]) -> Vec<String> {
+fn refold<'a>(paragraph: &'a str, before: &[&str]) -> Vec<String> {
     // A line of the file neither starts nor ends with a space of the string.
     let is_line = |rest: &&str| !rest.is_empty() && !rest.starts_with([' ', '\t']) && !rest.ends_with([' ', '\t']);
     let (mut rest, mut first, mut last) = (paragraph, Vec::new(), Vec::new());

@@ -23,8 +23,8 @@ const KNOWN_TAGS: [&str; 15] = [
     "yaml",
 ];
 
-/// The warning about a tag without a meaning, such as `!secret`. It does not contain the tag, which may be the beginning
-/// of a password.
+/// The warning about a tag without a meaning, such as `!secret`. It does not contain the tag, which may be the
+/// beginning of a password.
 pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
     let name = tag.suffix_in_namespace("tag:yaml.org,2002:");
     let is_known = name.is_some_and(|name| KNOWN_TAGS.contains(&name.as_ref()));

@@ -1,7 +1,7 @@
 //! The copy of a configuration: its keys and values in one string of bytes, exactly as they are stored.
 //!
-//! Each key is a line `{length of the key} {length of the value} {key} {value}`. Nothing is escaped, so any bytes fit, and
-//! a copy is hardly larger than its content.
+//! Each key is a line `{length of the key} {length of the value} {key} {value}`. Nothing is escaped, so any bytes fit,
+//! and a copy is hardly larger than its content.
 
 use siphasher::sip128::SipHasher13;
 

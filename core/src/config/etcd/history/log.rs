@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::copy;
 use super::keys::HistoryKeys;
-use crate::config::etcd::leaves::{Leaves, Stored};
+use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::error::{Error, Result};
 use crate::keyspace::prefix_end;
 use crate::kv_client::{Cmp, Compare, KeyValue, Op, Range};
@@ -23,8 +23,8 @@ const MAX_TIME: u64 = 253_402_300_799;
 
 /// The limits of a history. When a save exceeds one, it prunes the oldest versions. The newest two always stay.
 ///
-/// A limit that is not set is the one that the newest version was recorded with, so that the command line keeps the limits
-/// of a program. If there is none, the default applies.
+/// A limit that is not set is the one that the newest version was recorded with, so that the command line keeps the
+/// limits of a program. If there is none, the default applies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HistoryOptions {
     max_versions: Option<usize>,
@@ -44,7 +44,7 @@ impl HistoryOptions {
         self
     }
 
-    pub(super) fn checked(self, op: &'static str) -> Result<Self> {
+    pub(super) fn validate(self, op: &'static str) -> Result<Self> {
         if self.max_versions.is_some_and(|max| !(MIN_VERSIONS..=MAX_VERSIONS).contains(&max)) {
             return Err(Error::invalid(
                 op,
@@ -144,7 +144,7 @@ impl Log {
     }
 
     /// Describes the range of recorded versions, for error messages.
-    pub(super) fn extent(&self) -> String {
+    pub(super) fn describe_range(&self) -> String {
         match (self.entries.first(), self.entries.last()) {
             (Some(first), Some(last)) => format!("the history has {} to {}", first.version, last.version),
             _ => "nothing is recorded".to_owned(),
@@ -179,7 +179,7 @@ impl Log {
     }
 
     /// What to record for a save that replaces `before` with `after`. `own` has the save's time, author and message.
-    pub(super) fn addition(&self, before: &Stored, after: &Leaves, own: &Record, options: HistoryOptions) -> Addition {
+    pub(super) fn addition(&self, before: &StoredState, after: &Leaves, own: &Record, options: HistoryOptions) -> Addition {
         let newest = self.entries.last();
         let limits = newest.and_then(|newest| newest.record.as_deref());
         let max_versions = options.max_versions.or(limits.and_then(|limits| limits.max_versions));

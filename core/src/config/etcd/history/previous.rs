@@ -2,7 +2,7 @@
 
 use super::log::Log;
 use super::{Target, copy};
-use crate::config::etcd::leaves::Stored;
+use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::{EtcdSource, read};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{KvClient, Range};
@@ -13,7 +13,7 @@ const MAX_SKIPPED: usize = 100;
 const MAX_SEARCHED: usize = 32;
 
 impl EtcdSource {
-    pub(super) async fn previous(&self, kv: &KvClient, current: &Stored) -> Result<Target> {
+    pub(super) async fn previous(&self, kv: &KvClient, current: &StoredState) -> Result<Target> {
         let log = match self.read_log(kv).await {
             // etcd's own revisions need no further permission.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),
@@ -22,7 +22,7 @@ impl EtcdSource {
         let digest = copy::digest(&copy::encode(&current.leaves));
         let last_put = current.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(0);
         let last_recorded = log.entries.last().map_or(0, |newest| newest.revision);
-        if let Some(target) = found(self.before_recent_deletion(kv, current, last_put.max(last_recorded)).await)? {
+        if let Some(target) = to_target(self.before_recent_deletion(kv, current, last_put.max(last_recorded)).await)? {
             return Ok(target);
         }
         if let [.., before, newest] = &log.entries[..]
@@ -31,17 +31,17 @@ impl EtcdSource {
             // Others may have changed a value, and changed it back.
             if last_put > last_recorded {
                 let stored = self.in_revisions(kv, current).await;
-                if let Some(target) = found(stored.map(|stored| stored.filter(|it| it.revision > last_recorded)))? {
+                if let Some(target) = to_target(stored.map(|stored| stored.filter(|it| it.revision > last_recorded)))? {
                     return Ok(target);
                 }
             }
-            return self.recorded(kv, &log, before.version).await;
+            return self.read_version(kv, &log, before.version).await;
         }
-        if let Some(target) = found(self.in_revisions(kv, current).await)? {
+        if let Some(target) = to_target(self.in_revisions(kv, current).await)? {
             return Ok(target);
         }
         match log.entries.last().filter(|newest| !newest.has(&digest)) {
-            Some(newest) => self.recorded(kv, &log, newest.version).await,
+            Some(newest) => self.read_version(kv, &log, newest.version).await,
             None => {
                 let why = "no earlier document is recorded, and none was found in the revisions that etcd still has";
                 Err(self.error(ErrorKind::NotFound, kv.op(), why))
@@ -49,9 +49,9 @@ impl EtcdSource {
         }
     }
 
-    /// The last state after the revision `since` that has more keys than `current`, among etcd's newest revisions. A key
-    /// that was added and deleted again leaves nothing in `current` by which to find it.
-    async fn before_recent_deletion(&self, kv: &KvClient, current: &Stored, since: i64) -> Result<Option<Stored>> {
+    /// The last state after the revision `since` that has more keys than `current`, among etcd's newest revisions. A
+    /// key that was added and deleted again leaves nothing in `current` by which to find it.
+    async fn before_recent_deletion(&self, kv: &KvClient, current: &StoredState, since: i64) -> Result<Option<StoredState>> {
         for revision in (since + 1..current.revision).rev().take(MAX_SEARCHED) {
             let listing = kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await?;
             if listing.count > current.leaves.len() as u64 {
@@ -63,7 +63,7 @@ impl EtcdSource {
 
     /// The most recent earlier document that differs from `current`, in etcd's revisions. Skips empty states, because
     /// the Go package deletes before it saves.
-    async fn in_revisions(&self, kv: &KvClient, current: &Stored) -> Result<Option<Stored>> {
+    async fn in_revisions(&self, kv: &KvClient, current: &StoredState) -> Result<Option<StoredState>> {
         let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
         for _ in 0..MAX_SKIPPED {
             let Some(revision) = self.before_last_write(kv, &state).await?.filter(|revision| *revision > 0) else {
@@ -81,7 +81,7 @@ impl EtcdSource {
     ///
     /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary
     /// search finds the deletion.
-    async fn before_last_write(&self, kv: &KvClient, state: &Stored) -> Result<Option<i64>> {
+    async fn before_last_write(&self, kv: &KvClient, state: &StoredState) -> Result<Option<i64>> {
         let had_more =
             async |revision| match kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await {
                 Err(error) if error.kind() == ErrorKind::Compacted => Ok(true),
@@ -112,9 +112,9 @@ impl EtcdSource {
 }
 
 /// The result of a search in etcd's revisions. Reaching a compacted one counts as finding nothing.
-fn found(searched: Result<Option<Stored>>) -> Result<Option<Target>> {
+fn to_target(searched: Result<Option<StoredState>>) -> Result<Option<Target>> {
     let target =
-        |stored: Stored| Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) };
+        |stored: StoredState| Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) };
     match searched {
         Err(error) if error.kind() == ErrorKind::Compacted => Ok(None),
         searched => Ok(searched?.map(target)),

@@ -11,7 +11,7 @@ use super::keys::HistoryKeys;
 use futures_util::future::join;
 
 use super::log::{Addition, HistoryOptions, Log, Record};
-use crate::config::etcd::leaves::{Leaves, Stored};
+use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::plan::SavePlan;
 use crate::config::etcd::save::is_too_large;
 use crate::config::etcd::{EtcdSource, read};
@@ -92,7 +92,7 @@ impl Recorder {
     }
 
     /// Notes that a save was not recorded, and logs a warning unless the previous save was denied too.
-    pub(in crate::config::etcd) fn denied(&self) {
+    pub(in crate::config::etcd) fn mark_denied(&self) {
         let why = format!(
             "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
             self.keys.all()
@@ -130,7 +130,7 @@ fn process_owner() -> Option<String> {
 
 impl EtcdSource {
     /// Reads what is stored now. A source with a history also reads its entries, so that the next save need not.
-    pub(in crate::config::etcd) async fn read_current(&self, kv: &KvClient) -> Result<Stored> {
+    pub(in crate::config::etcd) async fn read_current(&self, kv: &KvClient) -> Result<StoredState> {
         if !self.recorder.is_on() {
             return read(kv, &self.prefix, 0).await;
         }
@@ -143,7 +143,7 @@ impl EtcdSource {
     pub(in crate::config::etcd) async fn replace(
         &self,
         kv: &KvClient,
-        known: &Stored,
+        known: &StoredState,
         leaves: Leaves,
         action: &str,
     ) -> Result<Option<i64>> {
@@ -155,7 +155,7 @@ impl EtcdSource {
         }
         let saved = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
         if saved.is_some() && self.recorder.is_on() {
-            self.recorder.denied();
+            self.recorder.mark_denied();
         }
         Ok(saved)
     }
@@ -163,7 +163,7 @@ impl EtcdSource {
     async fn record(
         &self,
         kv: &KvClient,
-        known: &Stored,
+        known: &StoredState,
         leaves: &Leaves,
         action: &str,
         options: HistoryOptions,
@@ -221,7 +221,7 @@ impl EtcdSource {
     async fn commit_with(
         &self,
         kv: &KvClient,
-        known: &Stored,
+        known: &StoredState,
         leaves: &Leaves,
         (log, addition): (&Log, &Addition),
         is_large: bool,

@@ -7,10 +7,10 @@ use crate::tasks::Tasks;
 const PREFIX: &str = "/a/";
 
 /// What is stored at a revision that has changed a value.
-fn stored(revision: i64, value: &str) -> Stored {
+fn stored(revision: i64, value: &str) -> StoredState {
     let (key, value) = (format!("{PREFIX}port").into_bytes(), value.as_bytes().to_vec());
     let kv = KeyValue { key, value, create_revision: 1, mod_revision: revision, version: 1, lease: 0 };
-    Stored::read(PREFIX, revision, &[kv])
+    StoredState::read(PREFIX, revision, &[kv])
 }
 
 #[tokio::test]
@@ -19,14 +19,14 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
     let config = ClientConfig::new(["127.0.0.1:1"]).cache_dir(directory.path());
     let cache = Cache::new(&config, &[], &Tasks::new()).range(PREFIX);
 
-    let known = Known::new(PREFIX.into(), cache.clone(), false);
+    let known = KnownState::new(PREFIX.into(), cache.clone(), false);
     assert!(!known.is_kept(), "nothing is known");
     for (revision, value, is_kept) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
         known.record(&stored(revision, value), BootTime::ZERO);
         assert_eq!(known.is_kept(), is_kept, "{value}");
     }
 
-    let managed = Known::new(PREFIX.into(), cache.managed(), true);
+    let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
     managed.record(&stored(5, "82"), BootTime::ZERO);
     assert!(!managed.is_kept(), "the manager has not accepted it yet");
     managed.approve(5);
@@ -37,7 +37,7 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
 
 #[test]
 fn a_lower_revision_counts_only_if_it_was_requested_after_the_higher_one_had_arrived() {
-    let known = Known::new(PREFIX.into(), CachedRange::default(), false);
+    let known = KnownState::new(PREFIX.into(), CachedRange::default(), false);
     let revision = || known.get().unwrap().revision;
     let watch_started = BootTime::now();
     known.record(&stored(30, "saved"), BootTime::now());

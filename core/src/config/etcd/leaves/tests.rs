@@ -9,7 +9,7 @@ fn document(leaves: &[&[u8]]) -> Result<Option<Document>> {
         let key = [PREFIX.as_bytes(), key].concat();
         KeyValue { key, value: value[1..].to_vec(), create_revision: 1, mod_revision: 1, version: 1, lease: 0 }
     };
-    Stored::read(PREFIX, 7, &leaves.iter().map(kv).collect::<Vec<_>>()).document("config.load", PREFIX)
+    StoredState::read(PREFIX, 7, &leaves.iter().map(kv).collect::<Vec<_>>()).document("config.load", PREFIX)
 }
 
 #[test]

@@ -18,7 +18,7 @@ struct Store {
     revision: i64,
 }
 
-type Touched = Vec<(Vec<u8>, Vec<u8>)>;
+type WrittenRanges = Vec<(Vec<u8>, Vec<u8>)>;
 
 impl Store {
     fn put(&mut self, key: &[u8], value: &str) {
@@ -34,7 +34,7 @@ impl Store {
     fn commit(&mut self, txn: Txn) -> bool {
         let txn = txn.into_request();
         check_width(&txn, MAX_WIDTH);
-        let mut touched = Touched::new();
+        let mut touched = WrittenRanges::new();
         let mut after = self.clone();
         after.revision += 1;
         let succeeded = after.execute(txn, &mut touched);
@@ -48,7 +48,7 @@ impl Store {
         succeeded
     }
 
-    fn execute(&mut self, txn: TxnRequest, touched: &mut Touched) -> bool {
+    fn execute(&mut self, txn: TxnRequest, touched: &mut WrittenRanges) -> bool {
         let succeeded = txn.compare.iter().all(|compare| self.holds(compare));
         for op in if succeeded { txn.success } else { txn.failure } {
             match op.request.unwrap() {
@@ -86,7 +86,7 @@ impl Store {
         if range.peek().is_none() { evaluate(0) } else { range.all(|(_, (_, revision))| evaluate(*revision)) }
     }
 
-    fn stored(&self) -> Stored {
+    fn stored(&self) -> StoredState {
         let kvs: Vec<_> = self
             .keys
             .iter()
@@ -99,7 +99,7 @@ impl Store {
                 lease: 0,
             })
             .collect();
-        Stored::read(PREFIX, self.revision, &kvs)
+        StoredState::read(PREFIX, self.revision, &kvs)
     }
 
     /// Checks that readers see this document and that no other key was changed.
@@ -218,9 +218,9 @@ proptest! {
     #[test]
     fn what_was_never_saved_is_saved_only_where_nothing_is_stored(old in any_leaves(), new in any_leaves()) {
         let mut occupied = store(&old);
-        prop_assert!(!occupied.commit(SavePlan::replacing(PREFIX, &Stored::default(), &unnamed(&new)).txn));
+        prop_assert!(!occupied.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &unnamed(&new)).txn));
         let mut free = store(&Map::new());
-        prop_assert!(free.commit(SavePlan::replacing(PREFIX, &Stored::default(), &unnamed(&new)).txn));
+        prop_assert!(free.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &unnamed(&new)).txn));
         free.assert_holds(&new);
     }
 }

@@ -122,13 +122,13 @@ async fn a_missing_document_is_reported_once_after_a_delay() {
 async fn after_a_watch_error_the_present_state_is_reported_although_it_has_not_changed() {
     let mut tracker = tracker(snapshot(5, &[("a", "1")]));
     reports(&mut tracker, &[r#"5 {"a":1} a"#]);
-    tracker.refused();
+    tracker.on_watch_error();
     reports(&mut tracker, &[]);
     tracker.update(snapshot(5, &[("a", "1")]));
     reports(&mut tracker, &[r#"5 {"a":1} "#]);
     tracker.update(events(6, true, &[("a", "")]));
     tracker.confirm_deletion();
-    tracker.refused();
+    tracker.on_watch_error();
     tracker.update(snapshot(6, &[]));
     assert_eq!(tracker.deletion_due(), Deadline::after(DELETION_DELAY));
     tracker.confirm_deletion();

@@ -37,11 +37,11 @@ async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
     assert!(watch.evaluate(port(1)).is_some());
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
-    assert!(watch.due <= Instant::now() + GONE_AFTER, "it is read again soon");
-    tokio::time::advance(GONE_AFTER / 2).await;
+    assert!(watch.due <= Instant::now() + DELETION_DELAY, "it is read again soon");
+    tokio::time::advance(DELETION_DELAY / 2).await;
     assert!(watch.evaluate(port(1)).is_none(), "it was being replaced");
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
-    tokio::time::advance(GONE_AFTER + Duration::from_millis(1)).await;
+    tokio::time::advance(DELETION_DELAY + Duration::from_millis(1)).await;
     let gone = watch.evaluate(failed(ErrorKind::NotFound)).unwrap().unwrap();
     assert_eq!((gone.document, gone.changed), (None, vec!["server.port".to_owned()]));
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());

@@ -7,9 +7,9 @@ fn flags(options: &FlagOptions) -> Result<Vec<Flag>> {
     all(Document::from_json(json).expect("JSON").nested(), &[], options)
 }
 
-type Given = Vec<(String, Value)>;
+type FlagValues = Vec<(String, Value)>;
 
-fn given(args: &[&'static str]) -> Result<(Given, Vec<&'static str>)> {
+fn parse_flags(args: &[&'static str]) -> Result<(FlagValues, Vec<&'static str>)> {
     let flags = flags(&FlagOptions::new())?;
     let (given, rest) = split(&flags, args.iter().copied())?;
     Ok((given.into_iter().map(|(flag, value)| (flag.path.join("."), value.value())).collect(), rest))
@@ -18,11 +18,11 @@ fn given(args: &[&'static str]) -> Result<(Given, Vec<&'static str>)> {
 #[test]
 fn only_given_flags_have_values_and_the_other_arguments_keep_their_order() {
     let args = ["a", "--server.max-conns", "-10", "--debug", "b", "--help", "--pin=01=2", "--", "--server.name", "y"];
-    let (values, rest) = given(&args).expect("valid");
+    let (values, rest) = parse_flags(&args).expect("valid");
     let expected = [("server.maxConns", Value::Int(-10)), ("debug", true.into()), ("pin", "01=2".into())];
     assert_eq!(values, expected.map(|(path, value)| (path.to_owned(), value)));
     assert_eq!(rest, ["a", "b", "--help", "--", "--server.name", "y"]);
-    let (values, rest) = given(&["--debug=false", "--server.max_conns=1", "debug", "-debug"]).expect("valid");
+    let (values, rest) = parse_flags(&["--debug=false", "--server.max_conns=1", "debug", "-debug"]).expect("valid");
     assert_eq!((values.len(), &values[0].1, rest), (2, &false.into(), vec!["debug", "-debug"]));
 }
 
@@ -35,7 +35,7 @@ fn an_error_names_the_flag_and_not_the_value() {
         (&["--server.name"], "--server.name"),
         (&["--server.name", "--debug"], "--server.name"),
     ] {
-        let error = given(args).expect_err("invalid").to_string();
+        let error = parse_flags(args).expect_err("invalid").to_string();
         assert!(error.contains(&format!(" {flag}: ")) && !error.contains("hunter2"), "{error}");
     }
 }

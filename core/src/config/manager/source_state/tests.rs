@@ -11,7 +11,7 @@ fn change(text: &str, revision: i64) -> ConfigChange {
 
 fn known(text: &str, revision: i64) -> SourceState {
     let mut known = SourceState::default();
-    assert!(known.loaded(0, document(text, revision)));
+    assert!(known.on_load(0, document(text, revision)));
     known
 }
 
@@ -19,23 +19,23 @@ fn known(text: &str, revision: i64) -> SourceState {
 fn a_load_does_not_replace_a_change_that_arrived_during_it() {
     let mut known = known("{a: 1}", 5);
     let version = known.version();
-    known.changed(change("{a: 3}", 7), true);
-    assert!(known.loaded(version, document("{a: 2}", 6)), "it is older, and that is known");
+    known.on_change(change("{a: 3}", 7), true);
+    assert!(known.on_load(version, document("{a: 2}", 6)), "it is older, and that is known");
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 3}")));
-    assert!(known.loaded(version, document("{a: 4}", 8)));
+    assert!(known.on_load(version, document("{a: 4}", 8)));
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 4}")));
-    assert!(!known.loaded(version, None), "it is unknown which is newer");
+    assert!(!known.on_load(version, None), "it is unknown which is newer");
 }
 
 #[test]
 fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
     let mut known = known("{a: 1}", 5);
-    known.changed(change("{a: 1}", 5), true);
-    known.saved(&document("{a: 3}", 7).unwrap());
-    known.changed(change("{a: 2}", 6), true);
+    known.on_change(change("{a: 1}", 5), true);
+    known.on_save(&document("{a: 3}", 7).unwrap());
+    known.on_change(change("{a: 2}", 6), true);
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 3}")));
-    known.changed(change("{a: 3}", 7), true);
-    known.changed(change("{a: 0}", 2), true);
+    known.on_change(change("{a: 3}", 7), true);
+    known.on_change(change("{a: 0}", 2), true);
     assert_eq!(known.document().map(|document| document.values()), Some(map("{a: 0}")));
 }
 
@@ -43,7 +43,7 @@ fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
 fn a_deleted_base_is_kept_and_a_deleted_overlay_is_dropped() {
     let gone = || ConfigChange { revision: 9, ..ConfigChange::default() };
     let (mut base, mut overlay) = (known("{a: 1}", 5), known("{a: 2}", 5));
-    base.changed(gone(), true);
-    overlay.changed(gone(), false);
+    base.on_change(gone(), true);
+    overlay.on_change(gone(), false);
     assert_eq!((base.document().map(|base| base.values()), overlay.document()), (Some(map("{a: 1}")), None));
 }

@@ -15,7 +15,7 @@ pub(super) enum Step {
 const MAX_PAIRS: usize = 40_000;
 
 /// The cost of a removal or an insertion.
-const ONE: u32 = 4;
+const INSERT_OR_REMOVE_COST: u32 = 4;
 
 pub(super) fn steps(old: &[Value], new: &[Value]) -> Vec<Step> {
     let start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
@@ -49,12 +49,12 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
         for to in (0..=new.len()).rev() {
             let left = (old.len() - at) + (new.len() - to);
             costs[at * width + to] = if at == old.len() || to == new.len() {
-                left as u32 * ONE
+                left as u32 * INSERT_OR_REMOVE_COST
             } else {
                 let pair = difference(&old[at], &new[to]);
                 pairs[at * new.len() + to] = pair;
                 let change = costs[(at + 1) * width + to + 1] + pair;
-                change.min(costs[(at + 1) * width + to] + ONE).min(costs[at * width + to + 1] + ONE)
+                change.min(costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST).min(costs[at * width + to + 1] + INSERT_OR_REMOVE_COST)
             };
         }
     }
@@ -66,7 +66,7 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
         if is_pair {
             steps.push(Step::Change(at, to));
             (at, to) = (at + 1, to + 1);
-        } else if at < old.len() && cost == costs[(at + 1) * width + to] + ONE {
+        } else if at < old.len() && cost == costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST {
             steps.push(Step::Remove(at));
             at += 1;
         } else {

@@ -3,7 +3,7 @@
 use super::editor::{Editor, Part};
 use super::slots::Slot;
 use crate::config::value::Value;
-use crate::config::yaml::read::{Node, blank_end};
+use crate::config::yaml::read::{Node, skip_whitespace};
 use crate::config::yaml::write::{write_key, write_leaf};
 
 impl Editor<'_> {
@@ -80,19 +80,19 @@ impl Editor<'_> {
         }
         match value.as_str() {
             Some(text) if !self.is_json => entry.push_str(&self.layout.text(text, like, true)),
-            _ => entry.push_str(&self.in_line(value)),
+            _ => entry.push_str(&self.format_inline(value)),
         }
         entry
     }
 
     /// Writes a value on one line.
-    pub(super) fn in_line(&self, value: &Value) -> String {
+    pub(super) fn format_inline(&self, value: &Value) -> String {
         if self.is_json { json(value) } else { write_leaf(value) }
     }
 
     /// The position of the comma after an entry.
     fn comma(&self, slot: &Slot<'_>) -> Option<usize> {
-        Some(blank_end(self.text, slot.end)).filter(|comma| self.text[*comma..].starts_with(','))
+        Some(skip_whitespace(self.text, slot.end)).filter(|comma| self.text[*comma..].starts_with(','))
     }
 
     /// Removes an entry. `is_first` says that all entries before it are removed too.

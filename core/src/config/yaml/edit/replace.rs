@@ -31,8 +31,8 @@ impl Editor<'_> {
         self.change(lines, below);
     }
 
-    /// Whether the anchor and the tag of a value stay. A tag only fits strings, and an anchor may stay before any simple
-    /// value.
+    /// Whether the anchor and the tag of a value stay. A tag only fits strings, and an anchor may stay before any
+    /// simple value.
     fn keeps_properties(&self, slot: &Slot<'_>, old: &Value, new: &Value) -> bool {
         let properties = &self.text[slot.value..slot.content];
         let has_tag = properties.split_whitespace().any(|word| word.starts_with('!'));
@@ -44,7 +44,7 @@ impl Editor<'_> {
     fn on_one_line(&self, slot: &Slot<'_>, new: &Value) -> String {
         match new.as_str() {
             Some(text) => self.layout.text(text, &self.text[slot.content..slot.end], true),
-            None => self.in_line(new),
+            None => self.format_inline(new),
         }
     }
 
@@ -54,8 +54,8 @@ impl Editor<'_> {
         if let Some(text) = new.as_str() {
             if let Some(lines) = self.layout.block_text(text, written) {
                 // If the header specifies an indent, it is that of the layout.
-                let tells_indent = lines.header.contains(|c: char| c.is_ascii_digit());
-                let before = self.text_column(slot).filter(|_| !tells_indent);
+                let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());
+                let before = self.text_column(slot).filter(|_| !has_indent_indicator);
                 return lines.after(before.unwrap_or(column + self.layout.step));
             }
             let is_block = written.starts_with(['|', '>']);
@@ -74,8 +74,9 @@ impl Editor<'_> {
         (has_lines && !first.contains(|c: char| c.is_ascii_digit())).then(|| self.column(slot.node.start))
     }
 
-    /// The place of a value on the line where it starts, and the further lines that belong to it. `start` is its position
-    /// with what is to be replaced before it. A value below its key stays there if the new one `fits_in_place`.
+    /// The place of a value on the line where it starts, and the further lines that belong to it. `start` is its
+    /// position with what is to be replaced before it. A value below its key stays there if the new one
+    /// `fits_in_place`.
     fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
         let below = self.next_line(slot.end);
         let written = &self.text[slot.content..slot.end];

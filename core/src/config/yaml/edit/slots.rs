@@ -2,7 +2,7 @@
 
 use crate::config::yaml::decode::key_text;
 use crate::config::yaml::layout::Layout;
-use crate::config::yaml::read::{Kind, Node, Tree, blank_end};
+use crate::config::yaml::read::{Kind, Node, Tree, skip_whitespace};
 
 /// The place of one entry or item.
 pub(super) struct Slot<'a> {
@@ -32,7 +32,7 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
     let mut at = start + usize::from(collection.is_flow && text[start..].starts_with(['{', '[']));
     let mut found = Vec::with_capacity(children.len());
     for entry in children.chunks(if is_map { 2 } else { 1 }) {
-        let start = blank_end(text, at);
+        let start = skip_whitespace(text, at);
         let node = tree.node(*entry.last()?)?;
         let (name, after) = match entry {
             [key, _] => {
@@ -42,19 +42,19 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
                     Kind::Scalar(name) => Some(key_text(name.clone())?),
                     _ => return None,
                 };
-                let colon = blank_end(text, key.end.max(start));
+                let colon = skip_whitespace(text, key.end.max(start));
                 (name, if text[colon..].starts_with(':') { colon + 1 } else { key.end })
             }
             _ if collection.is_flow => (None, start),
             _ => (None, start + 1),
         };
         let end = node.end.max(after);
-        let value = Some(blank_end(text, after)).filter(|value| *value < end).unwrap_or(after);
+        let value = Some(skip_whitespace(text, after)).filter(|value| *value < end).unwrap_or(after);
         let content = content(text, value, if is_block(node) { node.start } else { end });
         found.push(Slot { name, start, after, node, value, content, end });
         at = end;
         if collection.is_flow {
-            let comma = blank_end(text, at);
+            let comma = skip_whitespace(text, at);
             at = if text[comma..].starts_with(',') { comma + 1 } else { at };
         }
     }
@@ -71,7 +71,7 @@ fn content(text: &str, value: usize, end: usize) -> usize {
     let mut at = value;
     while at < end && text[at..].starts_with(['&', '!']) {
         let word = text[at..end].find([' ', '\t', '\r', '\n']).map_or(end, |length| at + length);
-        at = blank_end(text, word).min(end);
+        at = skip_whitespace(text, word).min(end);
     }
     at
 }
@@ -86,7 +86,7 @@ pub(super) fn layout(tree: &Tree<'_>) -> Layout {
         }
         for value in children.iter().skip(1).step_by(2).filter_map(|value| tree.node(*value)) {
             let line = tree.text[..value.start].rfind('\n').map_or(0, |newline| newline + 1);
-            let deeper = (blank_end(&tree.text, line) - line + 1).checked_sub(node.column);
+            let deeper = (skip_whitespace(&tree.text, line) - line + 1).checked_sub(node.column);
             match &value.kind {
                 _ if value.is_flow => {}
                 Kind::Map(_) => step = step.or(deeper),
