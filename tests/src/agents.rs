@@ -122,8 +122,8 @@ impl Program {
         let source = |path: &str| workspace().join(path);
         let run = match language {
             Language::Rust => Run::Binary(built.agent.clone()),
-            Language::C => Run::Binary(compiled("agent.c", &built.library)?),
-            Language::Cplusplus => Run::Binary(compiled("agent.cpp", &built.library)?),
+            Language::C => Run::Binary(compile_agent("agent.c", &built.library)?),
+            Language::Cplusplus => Run::Binary(compile_agent("agent.cpp", &built.library)?),
             Language::Python => Run::Script(Python::with_package()?, source("python/tests/agents/agent.py")),
             Language::Asyncio => Run::Script(Python::with_package()?, source("python/tests/agents/agent_async.py")),
             Language::Go => Run::Binary(go::agent()?),
@@ -174,7 +174,7 @@ impl Programs {
 }
 
 /// Compiles an agent of `tests/agents/c`. The program is stored beside the library that it links to.
-fn compiled(name: &str, library: &Path) -> Result<PathBuf> {
+fn compile_agent(name: &str, library: &Path) -> Result<PathBuf> {
     let dir = library.with_file_name("agents");
     let program = dir.join(name.replace('.', "_"));
     Library::linked(library, &dir)?.compile(&workspace().join("tests/agents/c").join(name), &program, &[])?;

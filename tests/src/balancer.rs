@@ -76,7 +76,7 @@ impl Setup {
     pub const ALL: [Setup; 4] = [Self::NginxStream, Self::NginxGrpc, Self::HaproxyTcp, Self::HaproxyHttp2];
 
     /// The configuration as the document prints it.
-    fn printed(self) -> String {
+    fn documented_config(self) -> String {
         let (language, words) = match self {
             Self::NginxStream => ("nginx", "proxy_pass"),
             Self::NginxGrpc => ("nginx", "grpc_pass"),
@@ -107,7 +107,7 @@ impl Balancer {
     pub async fn start(setup: Setup, members: [SocketAddr; 3]) -> Result<Balancer> {
         let (port, directory) = (Port::reserve().expect("a free port"), TempDir::new().expect("a directory"));
         let address = port.address();
-        let mut settings = setup.printed().replace("10.0.0.100:2379", &address.to_string());
+        let mut settings = setup.documented_config().replace("10.0.0.100:2379", &address.to_string());
         for (number, member) in (1..).zip(members) {
             settings = settings.replace(&format!("10.0.0.{number}:2379"), &member.to_string());
         }

@@ -89,8 +89,8 @@ impl Cluster {
     /// # Panics
     /// If the cluster does not become healthy. The logs of the members are printed.
     pub async fn start_with(options: ClusterOptions) -> Cluster {
-        let turn = CLUSTER_PERMITS.acquire().await.expect("the semaphore is never closed");
-        let mut cluster = Cluster::build(options, turn);
+        let permit = CLUSTER_PERMITS.acquire().await.expect("the semaphore is never closed");
+        let mut cluster = Cluster::build(options, permit);
         // A starting member contacts the others. If one accepts the connection but does not answer yet, this takes 2 s.
         // If the connection is refused, the member continues at once.
         for member in &mut cluster.members {
@@ -111,7 +111,7 @@ impl Cluster {
         cluster
     }
 
-    fn build(options: ClusterOptions, turn: SemaphorePermit<'static>) -> Cluster {
+    fn build(options: ClusterOptions, permit: SemaphorePermit<'static>) -> Cluster {
         let ClusterOptions { members, mut server, peer_delay } = options;
         server.timing = server.timing.or(Some(Timing::ETCD));
         let pids: Vec<Arc<AtomicU32>> = (0..members).map(|_| Arc::default()).collect();
@@ -135,7 +135,7 @@ impl Cluster {
             let server = Server::new(server.clone(), membership, ports, pids[i].clone());
             Member { server, clients, peers, peer_delay }
         };
-        Cluster { members: ports.into_iter().zip(peers).enumerate().map(member).collect(), _permit: turn }
+        Cluster { members: ports.into_iter().zip(peers).enumerate().map(member).collect(), _permit: permit }
     }
 
     /// The number of members.
@@ -208,7 +208,7 @@ impl Cluster {
 
     async fn agreed_leader(&self) -> Option<usize> {
         let mut leaders = Vec::new();
-        for (i, metrics) in self.answering().await {
+        for (i, metrics) in self.responsive_members().await {
             if !metrics.has_leader() {
                 return None;
             }
@@ -221,14 +221,14 @@ impl Cluster {
     }
 
     /// The index and the metrics of each member that responds.
-    async fn answering(&self) -> Vec<(usize, Metrics)> {
-        let mut is_responsive = Vec::new();
+    async fn responsive_members(&self) -> Vec<(usize, Metrics)> {
+        let mut members = Vec::new();
         for (i, member) in self.members.iter().enumerate().filter(|(_, member)| member.server.is_responsive()) {
             if let Ok(metrics) = member.server.try_metrics().await {
-                is_responsive.push((i, metrics));
+                members.push((i, metrics));
             }
         }
-        is_responsive
+        members
     }
 
     /// Sends SIGSTOP to a member, see [`Server::freeze`].

@@ -75,7 +75,7 @@ pub async fn keys(etcd: &etcd_client::Client, prefix: &str) -> Vec<String> {
 ///
 /// # Panics
 /// If there is no such key or lease.
-pub async fn granted(etcd: &etcd_client::Client, prefix: &str) -> Duration {
+pub async fn granted_ttl(etcd: &etcd_client::Client, prefix: &str) -> Duration {
     let found = etcd.kv_client().get(prefix, Some(GetOptions::new().with_prefix())).await.expect("a read");
     let lease = found.kvs().first().expect("a key").lease();
     let lease = etcd.lease_client().time_to_live(lease, None).await.expect("a lease");
@@ -86,7 +86,7 @@ pub async fn granted(etcd: &etcd_client::Client, prefix: &str) -> Duration {
 ///
 /// # Panics
 /// If the prefix cannot be watched.
-pub async fn deletion(etcd: &etcd_client::Client, prefix: &str) -> JoinHandle<Duration> {
+pub async fn watch_deletion(etcd: &etcd_client::Client, prefix: &str) -> JoinHandle<Duration> {
     let options = WatchOptions::new().with_prefix();
     let mut stream = etcd.watch_client().watch(prefix, Some(options)).await.expect("a plain watch");
     tokio::spawn(async move {
@@ -103,12 +103,12 @@ pub async fn deletion(etcd: &etcd_client::Client, prefix: &str) -> JoinHandle<Du
 ///
 /// # Panics
 /// If the event has no time.
-pub fn at(event: &Event) -> Duration {
+pub fn event_time(event: &Event) -> Duration {
     Duration::from_nanos(event.body["at_ns"].as_u64().expect("at_ns"))
 }
 
 /// Polls `future` at most `polls` times and for at most `within`. Returns None if it was dropped before it completed.
-pub async fn polled<F: Future>(future: F, polls: u32, within: Duration) -> Option<F::Output> {
+pub async fn poll_at_most<F: Future>(future: F, polls: u32, within: Duration) -> Option<F::Output> {
     let mut future = pin!(future);
     let mut left = polls;
     let counted = poll_fn(|cx| {
@@ -133,7 +133,7 @@ pub async fn polled<F: Future>(future: F, polls: u32, within: Duration) -> Optio
 pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
     let polling = async {
         loop {
-            match polled(next(), 1, SHORT_WAIT).await {
+            match poll_at_most(next(), 1, SHORT_WAIT).await {
                 Some(result) => return result,
                 None => sleep(Duration::from_millis(2)).await,
             }
@@ -153,7 +153,7 @@ pub async fn dropped_at_every_await<T>(
     nothing_is_left: impl AsyncFn(),
 ) -> T {
     for polls in 0..MAX_POLLS {
-        if let Some(ended) = polled(attempt(client().await), polls, WAIT_TIMEOUT).await {
+        if let Some(ended) = poll_at_most(attempt(client().await), polls, WAIT_TIMEOUT).await {
             println!("{what}: ended with {polls} polls");
             return ended;
         }

@@ -7,12 +7,12 @@ use etcd_client::{EventType, WatchOptions};
 use tokio::time::timeout;
 
 /// The fencing token and identity of a leader; None if there is no leader.
-pub type Pair = Option<(i64, String)>;
+pub type TokenAndIdentity = Option<(i64, String)>;
 
 /// The history of an election, and of a journal key that its leaders write.
 pub struct History {
     /// The leaders in order. The first entry is None.
-    pub led: Vec<Pair>,
+    pub leaders: Vec<TokenAndIdentity>,
     /// The fencing tokens that were written to the journal, each with that of the actual leader at the revision of the
     /// write.
     pub journal: Vec<(i64, Option<i64>)>,
@@ -25,7 +25,7 @@ impl History {
         etcd.kv_client().put(END, "", None).await.expect("a put on the healthy path");
         let options = WatchOptions::new().with_all_keys().with_start_revision(1);
         let mut stream = etcd.watch_client().watch("", Some(options)).await.expect("a plain watch");
-        let mut history = History { led: vec![None], journal: Vec::new() };
+        let mut history = History { leaders: vec![None], journal: Vec::new() };
         let mut candidates: BTreeMap<i64, (Vec<u8>, String)> = BTreeMap::new();
         loop {
             let message =
@@ -48,8 +48,8 @@ impl History {
                     candidates.insert(kv.create_revision(), (kv.key().to_vec(), value));
                 }
                 let leader = candidates.first_key_value().map(|(token, (_, identity))| (*token, identity.clone()));
-                if history.led.last() != Some(&leader) {
-                    history.led.push(leader);
+                if history.leaders.last() != Some(&leader) {
+                    history.leaders.push(leader);
                 }
             }
         }
@@ -59,14 +59,14 @@ impl History {
     ///
     /// # Panics
     /// If the order is wrong, or if the observer does not know the last leader.
-    pub fn verify(&self, who: &str, seen: &[Pair]) -> usize {
-        let mut led = self.led.iter();
+    pub fn verify(&self, who: &str, seen: &[TokenAndIdentity]) -> usize {
+        let mut leaders = self.leaders.iter();
         for (n, pair) in seen.iter().enumerate() {
-            assert!(led.any(|led| led == pair), "{who} saw {pair:?} after {:?}\n{:?}", &seen[..n], self.led);
+            assert!(leaders.any(|leader| leader == pair), "{who} saw {pair:?} after {:?}\n{:?}", &seen[..n], self.leaders);
         }
-        assert_eq!(seen.last(), self.led.last(), "{who}: the final state");
-        let missed = self.led.len() - seen.len();
-        println!("{who} has missed {missed} of {}", self.led.len());
+        assert_eq!(seen.last(), self.leaders.last(), "{who}: the final state");
+        let missed = self.leaders.len() - seen.len();
+        println!("{who} has missed {missed} of {}", self.leaders.len());
         missed
     }
 }

@@ -45,7 +45,7 @@ pub struct Agent {
     stdin: Option<ChildStdin>,
     events: mpsc::UnboundedReceiver<Event>,
     /// Events that arrived while another one was expected.
-    passed_over: VecDeque<Event>,
+    skipped: VecDeque<Event>,
     last: LastLines,
 }
 
@@ -125,7 +125,7 @@ impl Agent {
                 }
             }
         });
-        Agent { stdin: process.child.stdin.take(), process, events, passed_over: VecDeque::new(), last }
+        Agent { stdin: process.child.stdin.take(), process, events, skipped: VecDeque::new(), last }
     }
 
     /// Sends a command.
@@ -147,7 +147,7 @@ impl Agent {
     /// # Cancel safety
     /// No event is lost.
     pub async fn next(&mut self) -> Option<Event> {
-        match self.passed_over.pop_front() {
+        match self.skipped.pop_front() {
             Some(event) => Some(event),
             None => self.events.recv().await,
         }
@@ -163,14 +163,14 @@ impl Agent {
     /// # Panics
     /// After `within`, or if the agent exits without the event. The message contains its last lines.
     pub async fn expect(&mut self, name: &str, within: Duration) -> Event {
-        if let Some(at) = self.passed_over.iter().position(|event| event.name() == name) {
-            return self.passed_over.remove(at).expect("it was just seen there");
+        if let Some(at) = self.skipped.iter().position(|event| event.name() == name) {
+            return self.skipped.remove(at).expect("it was just seen there");
         }
         let end = Instant::now() + within;
         loop {
             match timeout_at(end, self.events.recv()).await {
                 Ok(Some(event)) if event.name() == name => return event,
-                Ok(Some(event)) => self.passed_over.push_back(event),
+                Ok(Some(event)) => self.skipped.push_back(event),
                 Ok(None) => panic!("the agent exited without `{name}`; its last lines:{}", self.last),
                 Err(_) => panic!("no `{name}` within {within:?}; the agent's last lines:{}", self.last),
             }

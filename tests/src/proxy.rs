@@ -37,7 +37,7 @@ pub enum Mode {
     /// Resets all connections and refuses new ones.
     Cut,
     /// Forwards requests but no responses, which simulates lost responses.
-    HoldAnswers,
+    HoldResponses,
     /// Forwards responses to earlier requests, but no requests.
     HoldRequests,
 }
@@ -50,9 +50,9 @@ pub struct Traffic {
     /// The number of currently open connections.
     pub open: u64,
     /// The number of bytes from clients to the target.
-    pub requested: u64,
+    pub request_bytes: u64,
     /// The number of bytes from the target to clients.
-    pub answered: u64,
+    pub response_bytes: u64,
 }
 
 /// Determines the source of a connection, for [`Proxy::mute`].
@@ -73,7 +73,7 @@ struct Shared {
     identify: Box<Identify>,
     accepted: AtomicU64,
     open: AtomicU64,
-    requested: AtomicU64,
+    request_bytes: AtomicU64,
     response_bytes: AtomicU64,
 }
 
@@ -109,7 +109,7 @@ impl Proxy {
             identify: Box::new(identify),
             accepted: AtomicU64::new(0),
             open: AtomicU64::new(0),
-            requested: AtomicU64::new(0),
+            request_bytes: AtomicU64::new(0),
             response_bytes: AtomicU64::new(0),
         });
         harness().spawn(accept(shared.clone()));
@@ -143,7 +143,7 @@ impl Proxy {
         });
         let _runtime = harness().enter();
         match mode {
-            Mode::Pass | Mode::Delay(_) | Mode::HoldAnswers | Mode::HoldRequests => self.shared.listener.accept(),
+            Mode::Pass | Mode::Delay(_) | Mode::HoldResponses | Mode::HoldRequests => self.shared.listener.accept(),
             Mode::Refuse | Mode::Cut => self.shared.listener.refuse(),
             Mode::BlackHole => self.shared.listener.ignore(),
         }
@@ -176,8 +176,8 @@ impl Proxy {
     }
 
     /// Sets [`Mode::HoldAnswers`].
-    pub fn hold_answers(&self) {
-        self.set(Mode::HoldAnswers);
+    pub fn hold_responses(&self) {
+        self.set(Mode::HoldResponses);
     }
 
     /// Sets [`Mode::HoldRequests`].
@@ -203,12 +203,12 @@ impl Proxy {
     pub fn traffic(&self) -> Traffic {
         // Taking the write lock waits for connections that have forwarded bytes but not counted them yet.
         self.shared.gate.send_if_modified(|_| false);
-        let Shared { accepted, open, requested, response_bytes, .. } = &*self.shared;
+        let Shared { accepted, open, request_bytes, response_bytes, .. } = &*self.shared;
         Traffic {
             accepted: accepted.load(Relaxed),
             open: open.load(Relaxed),
-            requested: requested.load(Relaxed),
-            answered: response_bytes.load(Relaxed),
+            request_bytes: request_bytes.load(Relaxed),
+            response_bytes: response_bytes.load(Relaxed),
         }
     }
 }
@@ -237,7 +237,7 @@ impl Gate {
             && match self.mode {
                 Mode::Pass | Mode::Delay(_) | Mode::Refuse => true,
                 Mode::BlackHole | Mode::Cut => false,
-                Mode::HoldAnswers => direction == Direction::Request,
+                Mode::HoldResponses => direction == Direction::Request,
                 Mode::HoldRequests => direction == Direction::Response,
             }
     }

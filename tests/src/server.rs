@@ -200,8 +200,8 @@ impl Server {
             options = options.with_user(name, password).with_auto_token_refresh(true);
         }
         if let Some(options::Tls::Of(pki, certificate)) = &self.options.tls {
-            let elsewhere = *certificate == options::Certificate::Elsewhere;
-            let name = if elsewhere { tls::ELSEWHERE } else { "127.0.0.1" };
+            let other_name = *certificate == options::Certificate::OtherName;
+            let name = if other_name { tls::OTHER_NAME } else { "127.0.0.1" };
             let ca = Certificate::from_pem(&pki.ca.cert);
             let identity = Identity::from_pem(&pki.client.cert, &pki.client.key);
             options = options.with_tls(TlsOptions::new().ca_certificate(ca).identity(identity).domain_name(name));

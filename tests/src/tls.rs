@@ -7,8 +7,8 @@ use std::sync::Arc;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use tempfile::TempDir;
 
-/// The name in [`Pki::elsewhere`]. No server of the tests has it.
-pub const ELSEWHERE: &str = "etcd.elsewhere";
+/// The name in [`Pki::other_name`]. No server of the tests has it.
+pub const OTHER_NAME: &str = "etcd.elsewhere";
 
 /// A certificate and its key, each as a string and as a file.
 #[derive(Debug)]
@@ -26,12 +26,12 @@ pub struct Identity {
 /// A certificate authority with certificates that it has signed, and another authority that is not trusted.
 #[derive(Debug)]
 pub struct Pki {
-    /// The authority that signed `server`, `elsewhere` and `client`.
+    /// The authority that signed `server`, `other_name` and `client`.
     pub ca: Identity,
     /// A server certificate for `localhost` and `127.0.0.1`.
     pub server: Identity,
-    /// A server certificate of the same authority that is only valid for [`ELSEWHERE`].
-    pub elsewhere: Identity,
+    /// A server certificate of the same authority that is only valid for [`OTHER_NAME`].
+    pub other_name: Identity,
     /// A self-signed certificate for the same names as `server`, marked as an authority, as `openssl req -x509` creates
     /// it.
     pub self_signed: Identity,
@@ -56,7 +56,7 @@ impl Pki {
         let foreign = authority("foreign authority");
         Arc::new(Pki {
             server: signed(at, "server", &["localhost", "127.0.0.1"], &ca),
-            elsewhere: signed(at, "elsewhere", &[ELSEWHERE], &ca),
+            other_name: signed(at, "elsewhere", &[OTHER_NAME], &ca),
             self_signed: self_signed(at, "self-signed", &["localhost", "127.0.0.1"]),
             nameless: self_signed(at, "nameless", &[]),
             client: signed(at, "client", &["client"], &ca),

@@ -12,7 +12,7 @@ use crate::python::Python;
 #[derive(Clone, Debug)]
 pub(super) struct Machine {
     /// `$ETCD_BIN`.
-    pub(super) named: Option<PathBuf>,
+    pub(super) etcd_bin: Option<PathBuf>,
     /// `$PATH`.
     pub(super) path: OsString,
     pub(super) python: Python,
@@ -23,7 +23,7 @@ pub(super) struct Machine {
 impl Machine {
     pub(super) fn this() -> Machine {
         Machine {
-            named: env::var_os(ETCD_BIN).map(PathBuf::from),
+            etcd_bin: env::var_os(ETCD_BIN).map(PathBuf::from),
             path: env::var_os("PATH").unwrap_or_default(),
             python: Python::of_machine(),
             store: target().join("etcd"),
@@ -31,7 +31,7 @@ impl Machine {
     }
 
     pub(super) fn etcd(&self) -> Result<Etcd, String> {
-        if let Some(path) = &self.named {
+        if let Some(path) = &self.etcd_bin {
             return Etcd::at(path, Origin::Environment).map_err(|why| format!("{ETCD_BIN}={}: {why}", path.display()));
         }
         let mut tried = Vec::new();

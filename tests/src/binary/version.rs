@@ -1,4 +1,5 @@
-//! Versions of etcd, and which of them have the lease fixes.
+//! Versions of etcd, and which of them have the lease fixes: etcd's fixes for bugs in the expiry of leases, without
+//! which any lock can fail.
 
 use std::fmt;
 use std::path::Path;

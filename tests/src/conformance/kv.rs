@@ -26,12 +26,12 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
                 responses.add(&format!("{number} put {key}"), put);
             }
             6..12 => {
-                let (words, options) = reading(&mut random, revision);
+                let (words, options) = random_get_options(&mut random, revision);
                 responses
-                    .add(&format!("{number} get {key}{words}"), kv.get(key, Some(options)).await.map(|got| read(&got)));
+                    .add(&format!("{number} get {key}{words}"), kv.get(key, Some(options)).await.map(|got| describe_get(&got)));
             }
             12 => {
-                let options = deleting(&mut random);
+                let options = random_delete_options(&mut random);
                 let deleted = kv.delete(key, Some(options)).await;
                 let deleted =
                     deleted.map(|gone| (gone.deleted(), gone.prev_kvs().iter().map(describe).collect::<Vec<_>>()));
@@ -43,7 +43,7 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
             }
             _ => {
                 let txn = transaction(&mut random, revision, 2);
-                responses.add(&format!("{number} txn"), kv.txn(txn).await.map(|result| outcome(&result)));
+                responses.add(&format!("{number} txn"), kv.txn(txn).await.map(|result| describe_txn(&result)));
             }
         }
         if let Ok(now) = kv.get("none", None).await {
@@ -52,7 +52,7 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
     }
 }
 
-fn reading(random: &mut Rng, revision: i64) -> (String, GetOptions) {
+fn random_get_options(random: &mut Rng, revision: i64) -> (String, GetOptions) {
     let (mut options, mut words) = (GetOptions::new(), String::new());
     match random.u32(0..4) {
         0 => {}
@@ -81,11 +81,11 @@ fn reading(random: &mut Rng, revision: i64) -> (String, GetOptions) {
     (words, options)
 }
 
-fn read(got: &GetResponse) -> (Vec<String>, i64, bool) {
+fn describe_get(got: &GetResponse) -> (Vec<String>, i64, bool) {
     (got.kvs().iter().map(describe).collect(), got.count(), got.more())
 }
 
-fn deleting(random: &mut Rng) -> DeleteOptions {
+fn random_delete_options(random: &mut Rng) -> DeleteOptions {
     let options = DeleteOptions::new().with_prev_key();
     if random.bool() { options.with_prefix() } else { options }
 }
@@ -116,18 +116,18 @@ fn operation(random: &mut Rng, revision: i64, depth: u32) -> TxnOp {
     match random.u32(0..8) {
         0..3 => TxnOp::put(key, random.u32(0..600).to_string(), Some(PutOptions::new().with_prev_key())),
         3..6 => TxnOp::get(key, Some(GetOptions::new().with_prefix())),
-        6 => TxnOp::delete(key, Some(deleting(random))),
+        6 => TxnOp::delete(key, Some(random_delete_options(random))),
         _ if depth == 0 => TxnOp::get(key, None),
         _ => TxnOp::txn(transaction(random, revision, depth - 1)),
     }
 }
 
-fn outcome(result: &TxnResponse) -> (bool, Vec<String>) {
+fn describe_txn(result: &TxnResponse) -> (bool, Vec<String>) {
     let operations = result.op_responses().into_iter().map(|operation| match operation {
         TxnOpResponse::Put(put) => format!("put {:?}", put.prev_key().map(describe)),
-        TxnOpResponse::Get(got) => format!("{:?}", read(&got)),
+        TxnOpResponse::Get(got) => format!("{:?}", describe_get(&got)),
         TxnOpResponse::Delete(gone) => format!("{} deleted", gone.deleted()),
-        TxnOpResponse::Txn(inner) => format!("{:?}", outcome(&inner)),
+        TxnOpResponse::Txn(inner) => format!("{:?}", describe_txn(&inner)),
     });
     (result.succeeded(), operations.collect())
 }

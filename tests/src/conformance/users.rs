@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::Responses;
 
 /// How long to send nothing, so that a token of one second expires. etcd checks once a second.
-const EXPIRED: Duration = Duration::from_secs(3);
+const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(3);
 
 /// What a user may do who has all permissions below `/go-core/` and none elsewhere.
 pub(super) async fn run(responses: &mut Responses, worker: Client, anonymous: Client) {
@@ -45,11 +45,11 @@ pub(super) async fn run(responses: &mut Responses, worker: Client, anonymous: Cl
         return responses.add("watch", Ok("refused"));
     };
     responses.add("watch what is not allowed", stream.watch("a", Some(below().with_watch_id(6))).await);
-    refused(responses, &mut stream).await;
+    record_refusal(responses, &mut stream).await;
 
-    sleep(EXPIRED).await;
+    sleep(TOKEN_EXPIRY_WAIT).await;
     responses.add("watch with an expired token", stream.watch("/go-core/", Some(below().with_watch_id(7))).await);
-    refused(responses, &mut stream).await;
+    record_refusal(responses, &mut stream).await;
     responses.add("put with an expired token", kv.put("/go-core/c", "1", None).await.map(drop));
     // The client gets a new token in the background.
     while kv.put("/go-core/c", "2", None).await.is_err() {
@@ -61,7 +61,7 @@ pub(super) async fn run(responses: &mut Responses, worker: Client, anonymous: Cl
 }
 
 /// Reads up to the response that refuses a watch.
-async fn refused(responses: &mut Responses, stream: &mut WatchStream) {
+async fn record_refusal(responses: &mut Responses, stream: &mut WatchStream) {
     loop {
         match stream.message().await {
             Ok(Some(response)) if response.canceled() => {

@@ -27,11 +27,11 @@ struct State {
     /// The port listens, but SYNs are ignored.
     ignores_syn: bool,
     /// Our own connection, which fills the accept queue while SYNs are ignored.
-    plug: Option<BlockingStream>,
-    /// The local addresses of earlier `plug` connections. They are still in the accept queue and must be skipped.
-    pulled: Vec<SocketAddr>,
+    filler: Option<BlockingStream>,
+    /// The local addresses of earlier `filler` connections. They are still in the accept queue and must be skipped.
+    old_fillers: Vec<SocketAddr>,
     /// Connections that were established before the socket was closed.
-    arrived: VecDeque<(TcpStream, SocketAddr)>,
+    established: VecDeque<(TcpStream, SocketAddr)>,
     /// The task that waits in [`Listener::next`].
     waker: Option<Waker>,
     close: bool,
@@ -53,8 +53,8 @@ impl Listener {
     pub(super) fn accept(&self) -> io::Result<()> {
         let mut state = self.state();
         state.ignores_syn = false;
-        if let Some(plug) = state.plug.take() {
-            state.pulled.extend(plug.local_addr());
+        if let Some(filler) = state.filler.take() {
+            state.old_fillers.extend(filler.local_addr());
         }
         match &state.listener {
             Some(listener) => resize(listener, BACKLOG)?,
@@ -72,13 +72,13 @@ impl Listener {
             let listener = listener.into_std()?;
             while let (false, Ok((stream, from))) = (state.ignores_syn, listener.accept()) {
                 stream.set_nonblocking(true)?;
-                state.arrived.push_back((TcpStream::from_std(stream)?, from));
+                state.established.push_back((TcpStream::from_std(stream)?, from));
             }
             stop_listening(&listener)?;
         }
         state.ignores_syn = false;
-        state.plug = None;
-        state.pulled.clear();
+        state.filler = None;
+        state.old_fillers.clear();
         state.wake();
         Ok(())
     }
@@ -97,7 +97,7 @@ impl Listener {
             // A queue of length 0 takes one connection. If ours is not accepted, another one fills the queue, which has
             // the same effect.
             resize(listener, 0)?;
-            state.plug = BlockingStream::connect_timeout(&self.address(), Duration::from_millis(20)).ok();
+            state.filler = BlockingStream::connect_timeout(&self.address(), Duration::from_millis(20)).ok();
         }
         Ok(())
     }
@@ -121,14 +121,14 @@ impl Listener {
         if state.close {
             return Poll::Ready(None);
         }
-        if let Some(arrived) = state.arrived.pop_front() {
-            return Poll::Ready(Some(arrived));
+        if let Some(established) = state.established.pop_front() {
+            return Poll::Ready(Some(established));
         }
         while let (Some(listener), false) = (&state.listener, state.ignores_syn) {
             match listener.poll_accept(cx) {
                 Poll::Pending => break,
-                Poll::Ready(Ok((_, from))) if state.pulled.contains(&from) => {
-                    state.pulled.retain(|plug| *plug != from);
+                Poll::Ready(Ok((_, from))) if state.old_fillers.contains(&from) => {
+                    state.old_fillers.retain(|filler| *filler != from);
                 }
                 Poll::Ready(Ok(connection)) => return Poll::Ready(Some(connection)),
                 // The client has closed the connection before it was accepted.

@@ -43,7 +43,7 @@ pub(super) async fn forward_both_ways(
         let gate = shared.gate.subscribe();
         Pump { gate, direction, source, epoch, counter, queue: Queue::default() }
     };
-    let requests = pump(Direction::Request, &shared.requested).run(&client_out, &mut target_in);
+    let requests = pump(Direction::Request, &shared.request_bytes).run(&client_out, &mut target_in);
     let responses = pump(Direction::Response, &shared.response_bytes).run(&target_out, &mut client_in);
     let ended = tokio::try_join!(requests, responses);
     if ended.is_err() {

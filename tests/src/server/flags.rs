@@ -34,7 +34,7 @@ pub(super) fn flags(
         Some(Tls::Of(pki, certificate)) => {
             let identity = match certificate {
                 Certificate::Server | Certificate::Mutual => &pki.server,
-                Certificate::Elsewhere => &pki.elsewhere,
+                Certificate::OtherName => &pki.other_name,
                 Certificate::SelfSigned => &pki.self_signed,
                 Certificate::Nameless => &pki.nameless,
             };

@@ -31,7 +31,7 @@ pub(crate) enum Certificate {
     /// The server's certificate; clients must present one too.
     Mutual,
     /// A certificate for another name.
-    Elsewhere,
+    OtherName,
     SelfSigned,
     /// A self-signed certificate without any name.
     Nameless,
@@ -74,9 +74,9 @@ impl ServerOptions {
         self.with_tls(pki, Certificate::Mutual)
     }
 
-    /// Turns TLS on, with a certificate that is only valid for [`ELSEWHERE`](crate::tls::ELSEWHERE).
-    pub fn tls_elsewhere(self, pki: &Arc<Pki>) -> Self {
-        self.with_tls(pki, Certificate::Elsewhere)
+    /// Turns TLS on, with a certificate that is only valid for [`OTHER_NAME`](crate::tls::OTHER_NAME).
+    pub fn tls_other_name(self, pki: &Arc<Pki>) -> Self {
+        self.with_tls(pki, Certificate::OtherName)
     }
 
     /// Turns TLS on, with a self-signed certificate.

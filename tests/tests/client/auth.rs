@@ -7,11 +7,11 @@ use gocore_etcd_tests::{Auth, Log, Server, ServerOptions, eventually};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
 
 const TOKEN_TTL: Duration = Duration::from_secs(2);
 /// The time without requests after which an auth token has certainly expired.
-const EXPIRED: Duration = Duration::from_secs(4);
+const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(4);
 const TTL: Duration = Duration::from_secs(5);
 
 #[tokio::test]
@@ -23,7 +23,7 @@ async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     let idle = client_of_user(&server).await;
     let lock = client.lock("k", TTL).await.expect("lock");
     let released = closing.lock("released", Duration::from_secs(60)).await.expect("lock");
-    sleep(EXPIRED).await;
+    sleep(TOKEN_EXPIRY_WAIT).await;
 
     let authenticated = async || server.metrics().await.requests_of("Authenticate");
     let before = authenticated().await;
@@ -59,7 +59,7 @@ async fn neither_password_nor_token_is_ever_logged() {
     let auth = server.auth().expect("authentication is on");
     let log = Log::capture("gocore_etcd_core=trace,etcd_client=trace");
     let client = client_of_user(&server).await;
-    sleep(EXPIRED).await;
+    sleep(TOKEN_EXPIRY_WAIT).await;
     client.kv().get(client.key(["data"])).await.expect("get");
     client.close().await.expect("close");
     let wrong = as_user([server.endpoint()], &Auth { password: "wrong secret".into(), ..auth.clone() });
@@ -79,7 +79,7 @@ async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_o
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, format!("{}\n", auth.password)).expect("written");
     let config = ClientConfig::new([server.endpoint()]).user_with_password_file(&auth.user, file.path());
-    let clients = [connected(config).await, client_of_user(&server).await, client_of_user(&server).await];
+    let clients = [connect_with(config).await, client_of_user(&server).await, client_of_user(&server).await];
     let [with_file, informed, uninformed] = &clients;
     let kept = [with_file.lock("a", TTL * 2).await.expect("lock"), informed.lock("b", TTL * 2).await.expect("lock")];
     let lost = uninformed.lock("c", TTL * 2).await.expect("lock");

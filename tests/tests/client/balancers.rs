@@ -8,10 +8,10 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, connected};
+use crate::fixtures::{WAIT_TIMEOUT, client, connect_with};
 
 /// Longer than the default TTLs.
-const FAULT: Duration = Duration::from_secs(35);
+const FAULT_DURATION: Duration = Duration::from_secs(35);
 
 /// A client with a lock and an instance, both with the default TTL, and a watch.
 pub(crate) struct Holder {
@@ -25,7 +25,7 @@ pub(crate) struct Holder {
 
 impl Holder {
     pub(crate) async fn start(name: String, config: ClientConfig) -> Holder {
-        let client = connected(config).await;
+        let client = connect_with(config).await;
         let lock = client.lock(&name, Duration::ZERO).await.expect("lock");
         let instance = client.register(Descriptor::new("api", &name, "10.0.0.1:1"), Duration::ZERO).await;
         let (instance, mut watch) = (instance.expect("register"), client.kv().watch("/news").expect("watch"));
@@ -57,7 +57,7 @@ impl Holder {
 pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fault: &str) {
     let written = member.client().await.put("/news", fault, None).await.expect("put");
     // A fixed sleep, because nothing may happen.
-    sleep(FAULT).await;
+    sleep(FAULT_DURATION).await;
     let mut problems = Vec::new();
     for holder in holders {
         problems.extend(holder.problems(written.header().expect("a header").revision()).await);
@@ -89,7 +89,7 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
     let members = [vec![frozen.address(); 2], vec![server.address(); 20]].concat();
     let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), members).await;
     let client = client([address.to_string()]).await;
-    frozen.hold_answers();
+    frozen.hold_responses();
     // The read has used up its attempts on the first connection before a probe finds one that works.
     client.kv().with_timeout(WAIT_TIMEOUT).get("/k").await.expect("get");
 }

@@ -12,33 +12,33 @@ use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 const TTL: Duration = Duration::from_secs(30);
 
-fn closed(error: Error) {
+fn assert_closed(error: Error) {
     assert_eq!(error.kind(), ErrorKind::Closed, "{error}");
     assert!(!error.is_retryable(), "{error}");
 }
 
 async fn every_call_is_closed(client: &Client) {
     let kv = client.kv();
-    closed(kv.get("/k").await.expect_err("get"));
-    closed(kv.list(Range::prefix("/")).await.expect_err("list"));
-    closed(kv.put("/k", "v").await.expect_err("put"));
-    closed(kv.delete("/k").await.expect_err("delete"));
-    closed(kv.commit(Txn::new().then(Op::put("/k", "v"))).await.expect_err("commit"));
-    closed(client.lock("k", TTL).await.expect_err("lock"));
-    closed(client.try_lock("k", TTL).await.expect_err("try_lock"));
-    closed(client.campaign("k", "me", TTL).await.expect_err("campaign"));
-    closed(client.candidacy("k", "me", TTL).expect_err("candidacy"));
+    assert_closed(kv.get("/k").await.expect_err("get"));
+    assert_closed(kv.list(Range::prefix("/")).await.expect_err("list"));
+    assert_closed(kv.put("/k", "v").await.expect_err("put"));
+    assert_closed(kv.delete("/k").await.expect_err("delete"));
+    assert_closed(kv.commit(Txn::new().then(Op::put("/k", "v"))).await.expect_err("commit"));
+    assert_closed(client.lock("k", TTL).await.expect_err("lock"));
+    assert_closed(client.try_lock("k", TTL).await.expect_err("try_lock"));
+    assert_closed(client.campaign("k", "me", TTL).await.expect_err("campaign"));
+    assert_closed(client.candidacy("k", "me", TTL).expect_err("candidacy"));
     let work = async |_| ControlFlow::<()>::Continue(());
-    closed(client.run_as_leader("k", "me", TTL, work).await.expect_err("run_as_leader"));
-    closed(client.leader("k").await.expect_err("leader"));
-    closed(client.observe("k").expect_err("observe"));
-    closed(kv.watch("/k").expect_err("watch"));
-    closed(client.lease(TTL).await.expect_err("lease"));
-    closed(client.register(Descriptor::new("a", "1", "h:1"), TTL).await.expect_err("register"));
-    closed(client.discover("a").await.expect_err("discover"));
-    closed(client.services().await.expect_err("services"));
-    closed(client.watch_service("a").expect_err("watch_service"));
-    closed(client.service_view("a").expect_err("service_view"));
+    assert_closed(client.run_as_leader("k", "me", TTL, work).await.expect_err("run_as_leader"));
+    assert_closed(client.leader("k").await.expect_err("leader"));
+    assert_closed(client.observe("k").expect_err("observe"));
+    assert_closed(kv.watch("/k").expect_err("watch"));
+    assert_closed(client.lease(TTL).await.expect_err("lease"));
+    assert_closed(client.register(Descriptor::new("a", "1", "h:1"), TTL).await.expect_err("register"));
+    assert_closed(client.discover("a").await.expect_err("discover"));
+    assert_closed(client.services().await.expect_err("services"));
+    assert_closed(client.watch_service("a").expect_err("watch_service"));
+    assert_closed(client.service_view("a").expect_err("service_view"));
 }
 
 #[tokio::test]
@@ -53,7 +53,7 @@ async fn close_is_idempotent_for_every_clone_and_every_call_afterwards_is_closed
     client.close().await.expect("close again");
     every_call_is_closed(&client).await;
     every_call_is_closed(&clone).await;
-    closed(kv.get("/k").await.expect_err("a handle from before"));
+    assert_closed(kv.get("/k").await.expect_err("a handle from before"));
     let before = server.metrics().await;
     every_call_is_closed(&client).await;
     assert_eq!(server.metrics().await.requests(), before.requests(), "nothing is sent any more");

@@ -10,7 +10,7 @@ use gocore_etcd_tests::fixtures::keys;
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, connected, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, connect_with, expect_connect_error};
 
 /// No renewal is due during a test.
 const LONG_TTL: Duration = Duration::from_secs(600);
@@ -40,10 +40,10 @@ async fn a_tie_between_two_clusters_is_an_error_that_names_both() {
     // A second spelling of the same address does not count twice toward the majority.
     let spelling = one.endpoint().replace("127.0.0.1", "127.1");
     let config = ClientConfig::new([one.endpoint(), spelling, other.endpoint()]);
-    let error = refused_as(ErrorKind::Unavailable, config.clone(), &["majority", &ids[0], &ids[1]]).await;
+    let error = expect_connect_error(ErrorKind::Unavailable, config.clone(), &["majority", &ids[0], &ids[1]]).await;
     assert!(!error.is_retryable(), "{error}");
 
-    let lazy = connected(config.lazy(true).request_timeout(Duration::from_secs(2))).await;
+    let lazy = connect_with(config.lazy(true).request_timeout(Duration::from_secs(2))).await;
     let error = lazy.kv().put("/k", "").await.expect_err("no cluster is chosen");
     assert!(!error.maybe_applied(), "{error}");
 }
@@ -58,7 +58,7 @@ async fn the_majority_decides_although_the_stray_member_answers_first_and_etcd_h
     let before = stray.metrics().await;
     let endpoints = [stray.endpoint(), slow[0].endpoint(), slow[1].endpoint()];
     let auth = ours.auth().expect("users");
-    let client = connected(as_user(endpoints, auth).prefix(&auth.prefix)).await;
+    let client = connect_with(as_user(endpoints, auth).prefix(&auth.prefix)).await;
     write_often(&client).await;
     until_refused(&client, &id).await;
     assert_eq!(log.lines(&["a connection is refused", &id]).len(), 1, "{}", log.text());

@@ -4,10 +4,10 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, polled};
+use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, poll_at_most};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, connected, refused, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, client, connect_with, connect_error, expect_connect_error};
 
 const TTL: Duration = Duration::from_secs(10);
 const DIAL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -34,7 +34,7 @@ fn http1_server() -> String {
     address
 }
 
-async fn closed(proxy: &Proxy) {
+async fn until_closed(proxy: &Proxy) {
     eventually(WAIT_TIMEOUT, "every connection is closed", async || (proxy.traffic().open == 0).then_some(())).await;
 }
 
@@ -44,19 +44,19 @@ async fn an_unknown_user_is_unauthenticated_and_leaks_no_connection_or_password(
     let (auth, proxy) = (server.auth().expect("authentication is on"), Proxy::start(server.address()));
     let config = || ClientConfig::new([proxy.endpoint()]);
     for config in [config(), config().user(&auth.user, "pa55-wrong"), config().user("nobody", "pa55-wrong")] {
-        let error = refused_as(ErrorKind::Unauthenticated, config.clone(), &[]).await;
+        let error = expect_connect_error(ErrorKind::Unauthenticated, config.clone(), &[]).await;
         assert!(!error.is_retryable() && !error.maybe_applied());
         assert!(!format!("{config:?} {error} {error:?}").contains("pa55-wrong"), "the password is in: {error:?}");
     }
     assert!(proxy.traffic().accepted >= 3);
-    closed(&proxy).await;
+    until_closed(&proxy).await;
 }
 
 #[tokio::test]
 async fn credentials_on_a_server_without_authentication_connect_with_a_warning_and_work() {
     let server = Server::plain().await;
     let log = Log::capture("gocore_etcd_core=info");
-    let client = connected(ClientConfig::new([server.endpoint()]).user("worker", "pa55")).await;
+    let client = connect_with(ClientConfig::new([server.endpoint()]).user("worker", "pa55")).await;
     assert_eq!(log.lines(&["WARN", "authentication is not enabled"]).len(), 1);
     assert_eq!(log.lines(&["INFO", "connected"]).len(), 1);
     client.lock("k", TTL).await.expect("lock").unlock().await.expect("unlock");
@@ -66,17 +66,17 @@ async fn credentials_on_a_server_without_authentication_connect_with_a_warning_a
 #[tokio::test]
 async fn without_etcd_connect_is_unavailable_within_the_dial_timeout_and_names_endpoint_and_cause() {
     let server = Server::plain().await;
-    let swallows = Proxy::start(server.address());
-    swallows.black_hole();
+    let silent_proxy = Proxy::start(server.address());
+    silent_proxy.black_hole();
     // The kernel accepts connections for a frozen process, but nothing is sent.
     server.freeze();
     for (endpoint, cause) in [
         (unused_address(), "Connection refused"),
         (http1_server(), ""),
-        (swallows.endpoint(), ""),
+        (silent_proxy.endpoint(), ""),
         (server.endpoint(), ""),
     ] {
-        let (error, took) = refused(ClientConfig::new([endpoint.as_str()]).dial_timeout(DIAL_TIMEOUT)).await;
+        let (error, took) = connect_error(ClientConfig::new([endpoint.as_str()]).dial_timeout(DIAL_TIMEOUT)).await;
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
         assert!(error.is_retryable() && !error.maybe_applied(), "{error}");
         assert!(error.to_string().contains(&endpoint) && error.to_string().contains(cause), "{error}");
@@ -88,9 +88,9 @@ async fn without_etcd_connect_is_unavailable_within_the_dial_timeout_and_names_e
 #[tokio::test]
 async fn one_working_endpoint_of_three_is_enough() {
     let server = Server::plain().await;
-    let swallows = Proxy::start(server.address());
-    swallows.black_hole();
-    let mut endpoints = [unused_address(), swallows.endpoint(), server.address().to_string()];
+    let silent_proxy = Proxy::start(server.address());
+    silent_proxy.black_hole();
+    let mut endpoints = [unused_address(), silent_proxy.endpoint(), server.address().to_string()];
     for _ in 0..3 {
         endpoints.rotate_left(1);
         let client = client(endpoints.clone()).await;
@@ -107,12 +107,12 @@ async fn a_connect_dropped_at_any_await_leaves_no_connection_and_no_key() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     for polls in 0..MAX_POLLS {
-        let connected = polled(Client::connect(ClientConfig::new([proxy.endpoint()])), polls, SHORT_WAIT).await;
+        let connected = poll_at_most(Client::connect(ClientConfig::new([proxy.endpoint()])), polls, SHORT_WAIT).await;
         let ended = connected.is_some();
         if let Some(connected) = connected {
             connected.expect("connect").close().await.expect("close");
         }
-        closed(&proxy).await;
+        until_closed(&proxy).await;
         if ended {
             break;
         }

@@ -7,12 +7,12 @@ use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind};
 pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, client_of_user};
 
 /// A client of our library with this configuration.
-pub(crate) async fn connected(config: ClientConfig) -> Client {
+pub(crate) async fn connect_with(config: ClientConfig) -> Client {
     Client::connect(config).await.expect("connect")
 }
 
 /// Expects that connecting fails. Returns the error and how long it took.
-pub(crate) async fn refused(config: ClientConfig) -> (Error, Duration) {
+pub(crate) async fn connect_error(config: ClientConfig) -> (Error, Duration) {
     let start_time = Instant::now();
     let error = Client::connect(config).await.expect_err("must not connect");
     println!("{error}");
@@ -20,8 +20,8 @@ pub(crate) async fn refused(config: ClientConfig) -> (Error, Duration) {
 }
 
 /// Expects that connecting fails with this kind, and with all of `words` in the message.
-pub(crate) async fn refused_as(kind: ErrorKind, config: ClientConfig, words: &[&str]) -> Error {
-    let (error, _) = refused(config).await;
+pub(crate) async fn expect_connect_error(kind: ErrorKind, config: ClientConfig, words: &[&str]) -> Error {
+    let (error, _) = connect_error(config).await;
     assert_eq!(error.kind(), kind, "{error}");
     assert_eq!(error.op(), "client.connect");
     for word in words {

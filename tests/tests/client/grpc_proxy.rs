@@ -10,12 +10,12 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
 
 const TTL: Duration = Duration::from_secs(10);
 
 /// The key of the next change.
-async fn changed(watch: &mut KvWatch) -> String {
+async fn next_changed_key(watch: &mut KvWatch) -> String {
     loop {
         match timeout(WAIT_TIMEOUT, watch.next()).await.expect("a change is reported").expect("open") {
             WatchUpdate::Changes { changes, .. } => match &changes[..] {
@@ -52,11 +52,11 @@ async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other()
                     revision = ours.kv().put(key.as_str(), "").await.expect("put");
                 }
             },
-            async { tokio::join!(changed(a), changed(b), changed(c)) }
+            async { tokio::join!(next_changed_key(a), next_changed_key(b), next_changed_key(c)) }
         );
         assert_eq!((put, [seen.0, seen.1, seen.2]), ((), keys));
     }
-    assert_eq!(changed(&mut kept).await, "/known/0");
+    assert_eq!(next_changed_key(&mut kept).await, "/known/0");
 }
 
 /// The proxy watches with the token of its first client, and does not answer a creation that etcd refuses.
@@ -64,7 +64,7 @@ async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other()
 async fn a_watch_that_the_proxy_never_creates_reports_that_and_still_delivers_changes() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(2)))).await;
     let proxy = GrpcProxy::start(&server).await;
-    let user = async || connected(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
+    let user = async || connect_with(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
     let (first, direct) = (user().await, client_of_user(&server).await);
     let mut oldest = first.kv().watch(first.key(["oldest"])).expect("watch");
     while oldest.next().await.expect("open") != WatchUpdate::Connected(true) {}
@@ -143,7 +143,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
 async fn what_the_proxy_cannot_renew_for_a_user_is_refused_and_the_rest_works() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let proxy = GrpcProxy::start(&server).await;
-    let ours = connected(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
+    let ours = connect_with(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
     if server.etcd().version.renews_without_token() {
         ours.lock("k", TTL).await.expect("lock").unlock().await.expect("unlock");
         return;
@@ -189,7 +189,7 @@ async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_fe
     let proxy = GrpcProxy::start_with(&server, ["--grpc-keepalive-min-time=5m"]).await;
     let log = Log::capture("gocore_etcd_core=warn");
     let config = ClientConfig::new([proxy.endpoint()]).keep_alive(Duration::from_secs(5), Duration::from_secs(3));
-    let ours = connected(config).await;
+    let ours = connect_with(config).await;
     let lock = ours.lock("k", Duration::from_secs(12)).await.expect("lock");
     let mut watch = ours.kv().watch("/idle").expect("watch");
     while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}

@@ -12,12 +12,13 @@ use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
 
 use crate::balancers::{Holder, assert_unharmed};
-use crate::fixtures::{WAIT_TIMEOUT, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
 /// In the process with its own /etc/hosts: the file that is mounted there.
 const HOSTS: &str = "GOCORE_ETCD_HOSTS";
 
-/// Whether this process has its own /etc/hosts. If not, runs the current test in one that has, and the caller must return.
+/// Whether this process has its own /etc/hosts. If not, runs the current test in one that has, and the caller must
+/// return.
 fn has_own_hosts() -> bool {
     if env::var_os(HOSTS).is_some() {
         return true;
@@ -81,9 +82,9 @@ async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_f
     let members = [(); 3].map(|()| Proxy::start(server.address()));
     let (name, _listeners) = listen_for(&members.each_ref().map(Proxy::address)).await;
     resolve_to(&[11, 12]);
-    let client = connected(ClientConfig::new([name]).tls(TlsConfig::new().ca(pki.ca.cert.as_bytes()))).await;
+    let client = connect_with(ClientConfig::new([name]).tls(TlsConfig::new().ca(pki.ca.cert.as_bytes()))).await;
     until_states(&client, &[("127.0.0.11", "healthy"), ("127.0.0.12", "healthy")]).await;
-    members[0].hold_answers();
+    members[0].hold_responses();
     until_states(&client, &[("127.0.0.11", "down"), ("127.0.0.12", "healthy")]).await;
     resolve_to(&[12, 13]);
     until_states(&client, &[("127.0.0.12", "healthy"), ("127.0.0.13", "healthy")]).await;
@@ -103,7 +104,7 @@ async fn a_client_starts_although_the_first_address_is_a_learner() {
     let learner = voter.add_learner().await;
     let (name, _listeners) = listen_for(&[&learner, &voter, &learner].map(Server::address)).await;
     resolve_to(&[11, 12, 13]);
-    let client = connected(ClientConfig::new([name])).await;
+    let client = connect_with(ClientConfig::new([name])).await;
     until_states(&client, &[("127.0.0.11", "down"), ("127.0.0.12", "healthy"), ("127.0.0.13", "down")]).await;
 }
 

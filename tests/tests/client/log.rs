@@ -51,7 +51,7 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
 
     // A renewal is late, but succeeds.
     let lock = ours.lock("late", 4 * TTL).await.expect("lock");
-    proxy.hold_answers();
+    proxy.hold_responses();
     let late = lease(&log.until(WAIT_TIMEOUT, &["WARN", "session is suspect"]).await);
     proxy.pass();
     log.until(WAIT_TIMEOUT, &["INFO", "session is held", &late]).await;

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Cluster, eventually};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use crate::fixtures::{WAIT_TIMEOUT, client, refused};
+use crate::fixtures::{WAIT_TIMEOUT, client, connect_error};
 
 /// A read and a write begin at this interval, even if others are in flight.
 const INTERVAL: Duration = Duration::from_millis(75);
@@ -116,7 +116,7 @@ async fn without_a_quorum_calls_end_at_their_deadline_and_a_serializable_read_is
     others.iter().for_each(|member| cluster.freeze(*member));
     let start_time = Instant::now();
     let config = ClientConfig::new(cluster.endpoints()).dial_timeout(TIMEOUT);
-    let (get, put, (connecting, _)) = tokio::join!(kv.get("/k"), kv.put("/k", "during"), refused(config));
+    let (get, put, (connecting, _)) = tokio::join!(kv.get("/k"), kv.put("/k", "during"), connect_error(config));
     let took = start_time.elapsed();
     for error in [get.expect_err("no quorum"), put.expect_err("no quorum"), connecting] {
         let kind = error.kind();

@@ -7,10 +7,10 @@ use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::{Auth, Cluster, Pki, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, as_user, client, connected};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client, connect_with};
 
 /// Checks that the usual calls work.
-async fn works(client: &Client, key: &str) {
+async fn assert_raw_calls_work(client: &Client, key: &str) {
     let raw = client.raw();
     let mut kv = raw.kv_client();
     kv.put(key, "v", None).await.expect("raw put");
@@ -39,13 +39,13 @@ async fn raw_works_as_the_same_user_and_gets_a_new_token_when_its_own_has_expire
     let gets_a_new_token = async |options: ServerOptions, tls: Option<TlsConfig>| {
         let server = Server::start(options.auth(Auth::simple(life))).await;
         let config = as_user([server.endpoint()], server.auth().expect("authentication is on"));
-        let client = connected(tls.into_iter().fold(config, ClientConfig::tls)).await;
+        let client = connect_with(tls.into_iter().fold(config, ClientConfig::tls)).await;
         let mut kv = client.raw().kv_client();
         kv.get("/go-core/k", None).await.expect("with the first token");
         // No event shows when a token expires.
         tokio::time::sleep(2 * life).await;
         eventually(WAIT_TIMEOUT, "a new token", async || kv.get("/go-core/k", None).await.ok()).await;
-        works(&client, "/go-core/k").await;
+        assert_raw_calls_work(&client, "/go-core/k").await;
     };
     let tls = TlsConfig::new().ca(pki.ca.cert.as_bytes());
     // Over TLS, etcd sends the refusal in the trailers.
@@ -76,7 +76,7 @@ async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
                 assert!(!format!("{error:?}").contains("refused"), "round {round}: {error:?}");
             }
         }
-        works(&client, "/k").await;
+        assert_raw_calls_work(&client, "/k").await;
         cluster.proxy(0).pass();
     }
 }

@@ -8,7 +8,7 @@ use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
 const PREFIX: &str = "/apps/billing";
 const TTL: Duration = Duration::from_secs(10);
@@ -106,7 +106,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
         auth.user_add(role.as_str(), "secret", None).await.expect("added");
         auth.user_grant_role(role.as_str(), role.as_str()).await.expect("granted");
         let config = ClientConfig::new([server.endpoint()]).prefix(PREFIX).user(&role, "secret");
-        let client = connected(config.clone()).await;
+        let client = connect_with(config.clone()).await;
         task(&role, &client).await.unwrap_or_else(|error| panic!("{role}: {error}"));
         if role != "billing-operators" {
             let refused =
@@ -122,7 +122,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
                 if let Some(less) = less {
                     auth.role_grant_permission(role.as_str(), less).await.expect("granted");
                 }
-                let client = connected(config.clone()).await;
+                let client = connect_with(config.clone()).await;
                 let refused = task(&role, &client).await.expect_err("the permission was needed");
                 assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role} without {grant:?}: {refused}");
                 auth.role_grant_permission(role.as_str(), grant.permission()).await.expect("granted again");
@@ -144,7 +144,7 @@ async fn a_refused_transaction_blames_no_permitted_key() {
     auth.role_grant_permission("shop", Permission::read_write("/orders/").with_prefix()).await.expect("granted");
     auth.user_add("shop", "secret", None).await.expect("added");
     auth.user_grant_role("shop", "shop").await.expect("granted");
-    let client = connected(ClientConfig::new([server.endpoint()]).user("shop", "secret")).await;
+    let client = connect_with(ClientConfig::new([server.endpoint()]).user("shop", "secret")).await;
     let permitted = || Txn::new().then(Op::put("/orders/1", "paid"));
     let forbidden = || Op::put("/ledger/1", "10");
     for txn in [

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ClientConfig;
 use gocore_etcd_tests::{Cluster, ClusterOptions, Log, Server, ServerOptions, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
 const INTERVAL: Duration = Duration::from_millis(300);
 
@@ -14,13 +14,13 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
     let mut cluster = Cluster::start(3).await;
     // The members advertise their proxies.
     let known = || ClientConfig::new([cluster.endpoints()[0].clone()]);
-    let (alone, client) = (connected(known()).await, known().auto_sync_interval(Some(INTERVAL)));
+    let (alone, client) = (connect_with(known()).await, known().auto_sync_interval(Some(INTERVAL)));
     for _ in 0..20 {
         alone.kv().put("/k", "v").await.expect("put");
     }
     assert!([1, 2].iter().all(|other| cluster.proxy(*other).traffic().accepted == 0), "no connection was made");
 
-    let client = connected(client).await;
+    let client = connect_with(client).await;
     let used = async || {
         client.kv().put("/k", "v").await.expect("put");
         let (one, two) = (cluster.server(1).metrics().await, cluster.server(2).metrics().await);
@@ -43,7 +43,7 @@ async fn an_unreachable_advertised_address_does_not_replace_a_working_one() {
     let unreachable = "--advertise-client-urls=http://127.0.0.1:1";
     let server = Server::start(ServerOptions::new().flag(unreachable)).await;
     let config = ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL));
-    let client = connected(config).await;
+    let client = connect_with(config).await;
     let synced = async || (server.metrics().await.requests_of("MemberList") >= 3).then_some(());
     eventually(WAIT_TIMEOUT, "synced three times", synced).await;
     for n in 0..20 {
@@ -58,7 +58,7 @@ async fn an_advertised_address_where_another_cluster_answers_is_not_used() {
     let elsewhere = format!("--advertise-client-urls={}", other.endpoint());
     let server = Server::start(ServerOptions::new().flag(elsewhere)).await;
     let log = Log::capture("gocore_etcd_core=warn");
-    let client = connected(ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL))).await;
+    let client = connect_with(ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL))).await;
     let asked = async || (other.metrics().await.requests_of("MemberList") >= 3).then_some(());
     eventually(WAIT_TIMEOUT, "it was asked for its cluster three times", asked).await;
     for n in 0..20 {
@@ -79,7 +79,7 @@ async fn the_member_list_of_an_isolated_member_changes_no_endpoints() {
     cluster.isolate(lagging);
     // The direct endpoint of the member. The members advertise their proxies.
     let given = cluster.direct_endpoints()[lagging].clone();
-    let client = connected(ClientConfig::new([given]).auto_sync_interval(Some(INTERVAL)).lazy(true)).await;
+    let client = connect_with(ClientConfig::new([given]).auto_sync_interval(Some(INTERVAL)).lazy(true)).await;
     let asked = async || (cluster.server(lagging).metrics().await.requests_of("MemberList") > 0).then_some(());
     eventually(WAIT_TIMEOUT, "it was asked for the members", asked).await;
     let connections = || (0..3).map(|member| cluster.proxy(member).traffic().accepted).sum::<u64>();

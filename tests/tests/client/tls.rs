@@ -5,30 +5,30 @@ use std::process::Command;
 use std::time::Duration;
 
 use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
-use gocore_etcd_tests::tls::ELSEWHERE;
+use gocore_etcd_tests::tls::OTHER_NAME;
 use gocore_etcd_tests::{Agent, Log, Pki, Proxy, Server, ServerOptions};
 
-use crate::fixtures::{WAIT_TIMEOUT, connected, refused_as};
+use crate::fixtures::{WAIT_TIMEOUT, connect_with, expect_connect_error};
 
 /// Much longer than a refusal takes. The client must not retry, because a certificate does not become valid later.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(20);
-const AT_ONCE: Duration = Duration::from_secs(8);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(8);
 
-fn trusting(pki: &Pki) -> TlsConfig {
+fn tls_with_ca(pki: &Pki) -> TlsConfig {
     TlsConfig::new().ca(pki.ca.cert.as_bytes())
 }
 
-async fn accepted(server: &Server, tls: TlsConfig) {
-    let client = connected(ClientConfig::new([server.endpoint()]).tls(tls)).await;
+async fn assert_accepted(server: &Server, tls: TlsConfig) {
+    let client = connect_with(ClientConfig::new([server.endpoint()]).tls(tls)).await;
     client.kv().put("/k", "v").await.expect("put");
 }
 
 /// Expects that connecting fails at once as Unavailable. The message names the TLS handshake and the reason `why`.
-async fn refused(server: &Server, tls: TlsConfig, why: &str) {
+async fn assert_refused(server: &Server, tls: TlsConfig, why: &str) {
     let (words, config) =
         (["TLS handshake", why], ClientConfig::new([server.endpoint()]).tls(tls).dial_timeout(DIAL_TIMEOUT));
-    let refusal = refused_as(ErrorKind::Unavailable, config, &words);
-    let error = tokio::time::timeout(AT_ONCE, refusal).await.expect("a permanent error is reported at once");
+    let refusal = expect_connect_error(ErrorKind::Unavailable, config, &words);
+    let error = tokio::time::timeout(SHORT_TIMEOUT, refusal).await.expect("a permanent error is reported at once");
     assert!(!error.is_retryable(), "{error}");
 }
 
@@ -36,13 +36,13 @@ async fn refused(server: &Server, tls: TlsConfig, why: &str) {
 async fn a_server_is_trusted_if_the_configured_authority_has_signed_its_certificate() {
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().tls(&pki)).await;
-    accepted(&server, trusting(&pki)).await;
-    accepted(&server, TlsConfig::new().ca(pki.ca.cert_file.as_path())).await;
-    let bare = ClientConfig::new([server.address().to_string()]).tls(trusting(&pki));
-    connected(bare).await.kv().get("/k").await.expect("an address without a scheme is https when TLS is set");
-    refused(&server, TlsConfig::new().ca(pki.foreign_ca.cert.as_bytes()), "UnknownIssuer").await;
+    assert_accepted(&server, tls_with_ca(&pki)).await;
+    assert_accepted(&server, TlsConfig::new().ca(pki.ca.cert_file.as_path())).await;
+    let bare = ClientConfig::new([server.address().to_string()]).tls(tls_with_ca(&pki));
+    connect_with(bare).await.kv().get("/k").await.expect("an address without a scheme is https when TLS is set");
+    assert_refused(&server, TlsConfig::new().ca(pki.foreign_ca.cert.as_bytes()), "UnknownIssuer").await;
     // The system's roots do not contain the authority either.
-    refused(&server, TlsConfig::new(), "UnknownIssuer").await;
+    assert_refused(&server, TlsConfig::new(), "UnknownIssuer").await;
 }
 
 #[tokio::test]
@@ -65,37 +65,37 @@ async fn https_to_a_plain_server_and_http_to_a_tls_server_are_unavailable_and_na
     let secure = Server::start(ServerOptions::new().tls(&pki)).await;
     let dial = Duration::from_secs(1);
     let https = ClientConfig::new([format!("https://{}", plain.address())]).dial_timeout(dial);
-    refused_as(ErrorKind::Unavailable, https, &["TLS handshake"]).await;
+    expect_connect_error(ErrorKind::Unavailable, https, &["TLS handshake"]).await;
     let http = ClientConfig::new([format!("http://{}", secure.address())]).dial_timeout(dial);
-    refused_as(ErrorKind::Unavailable, http, &["https"]).await;
+    expect_connect_error(ErrorKind::Unavailable, http, &["https"]).await;
 }
 
 #[tokio::test]
 async fn a_servers_certificate_must_have_the_name_that_is_asked_for() {
     let pki = Pki::new();
-    let server = Server::start(ServerOptions::new().tls_elsewhere(&pki)).await;
-    refused(&server, trusting(&pki), "not valid for name").await;
-    refused(&server, trusting(&pki).server_name("etcd.nowhere"), "not valid for name").await;
-    accepted(&server, trusting(&pki).server_name(ELSEWHERE)).await;
+    let server = Server::start(ServerOptions::new().tls_other_name(&pki)).await;
+    assert_refused(&server, tls_with_ca(&pki), "not valid for name").await;
+    assert_refused(&server, tls_with_ca(&pki).server_name("etcd.nowhere"), "not valid for name").await;
+    assert_accepted(&server, tls_with_ca(&pki).server_name(OTHER_NAME)).await;
 
     let server = Server::start(ServerOptions::new().tls_nameless(&pki)).await;
     let tls = TlsConfig::new().ca(pki.nameless.cert_file.as_path());
-    refused(&server, tls, "has no names (subjectAltName); create it again").await;
+    assert_refused(&server, tls, "has no names (subjectAltName); create it again").await;
 }
 
 #[tokio::test]
 async fn a_server_may_use_a_certificate_that_it_has_signed_itself() {
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().tls_self_signed(&pki)).await;
-    let trusting = || TlsConfig::new().ca(pki.self_signed.cert_file.as_path());
-    accepted(&server, trusting()).await;
-    refused(&server, trusting().server_name("etcd.nowhere"), "is for other names").await;
+    let tls_with_ca = || TlsConfig::new().ca(pki.self_signed.cert_file.as_path());
+    assert_accepted(&server, tls_with_ca()).await;
+    assert_refused(&server, tls_with_ca().server_name("etcd.nowhere"), "is for other names").await;
     let file = pki.foreign_ca.cert_file.as_path();
-    refused(&server, TlsConfig::new().ca(file), &file.display().to_string()).await;
+    assert_refused(&server, TlsConfig::new().ca(file), &file.display().to_string()).await;
 
     // The certificate that etcd makes itself has a key on P-521.
     let server = Server::start(ServerOptions::new().auto_tls()).await;
-    accepted(&server, TlsConfig::new().ca(server.auto_tls_certificate().as_path())).await;
+    assert_accepted(&server, TlsConfig::new().ca(server.auto_tls_certificate().as_path())).await;
 }
 
 #[tokio::test]
@@ -103,13 +103,13 @@ async fn a_server_that_wants_a_client_certificate_gets_it_or_refuses_the_handsha
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().mutual_tls(&pki)).await;
     let (client, foreign) = (&pki.client, &pki.foreign_client);
-    accepted(&server, trusting(&pki).cert(client.cert.as_bytes()).key(client.key.as_bytes())).await;
-    accepted(&server, trusting(&pki).cert(client.cert_file.as_path()).key(client.key_file.as_path())).await;
+    assert_accepted(&server, tls_with_ca(&pki).cert(client.cert.as_bytes()).key(client.key.as_bytes())).await;
+    assert_accepted(&server, tls_with_ca(&pki).cert(client.cert_file.as_path()).key(client.key_file.as_path())).await;
     // A PEM string instead of a path.
-    accepted(&server, trusting(&pki).cert(PathBuf::from(&client.cert)).key(PathBuf::from(&client.key))).await;
+    assert_accepted(&server, tls_with_ca(&pki).cert(PathBuf::from(&client.cert)).key(PathBuf::from(&client.key))).await;
     // The message of rustls, followed by "certificate required" or "unknown CA".
-    refused(&server, trusting(&pki), "fatal alert: ").await;
-    refused(&server, trusting(&pki).cert(foreign.cert.as_bytes()).key(foreign.key.as_bytes()), "fatal alert: ").await;
+    assert_refused(&server, tls_with_ca(&pki), "fatal alert: ").await;
+    assert_refused(&server, tls_with_ca(&pki).cert(foreign.cert.as_bytes()).key(foreign.key.as_bytes()), "fatal alert: ").await;
 }
 
 #[tokio::test]
@@ -124,9 +124,9 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
         std::fs::copy(&identity.key_file, &key).expect("copied");
     };
     renew(&pki.client);
-    let tls = trusting(&pki).cert(cert.as_path()).key(key.as_path());
+    let tls = tls_with_ca(&pki).cert(cert.as_path()).key(key.as_path());
     let through = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(WAIT_TIMEOUT);
-    let client = connected(through).await;
+    let client = connect_with(through).await;
     // If the new certificate cannot be read, the old one stays in use.
     let log = Log::capture("gocore_etcd_core=debug");
     std::fs::write(&cert, "half a certif").expect("written");

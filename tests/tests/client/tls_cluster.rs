@@ -6,13 +6,13 @@ use gocore_etcd_core::{Client, ClientConfig, Range, TlsConfig, WatchUpdate};
 use gocore_etcd_tests::{Cluster, ClusterOptions, Pki, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, connected};
+use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
 /// Much shorter than the test waits.
 const TTL: Duration = Duration::from_secs(15);
 
 /// Waits until a member serves at least `watches` watches, and returns it.
-async fn serves(cluster: &Cluster, watches: u64) -> usize {
+async fn member_with_watches(cluster: &Cluster, watches: u64) -> usize {
     let member = async || {
         for member in 0..cluster.size() {
             if cluster.server(member).metrics().await.watchers() >= watches {
@@ -33,12 +33,12 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
         let tls = TlsConfig::new().ca(pki.ca.cert.as_bytes());
         // An isolated member still answers pings, so they cannot detect the failure.
         let config = ClientConfig::new(endpoints).tls(tls).keep_alive(Duration::from_secs(3600), WAIT_TIMEOUT);
-        connected(config.dial_timeout(WAIT_TIMEOUT)).await
+        connect_with(config.dial_timeout(WAIT_TIMEOUT)).await
     };
     // This client has only a watch, so no renewal or request shows that something is wrong.
     let mut watch = connect(cluster.endpoints()).await.kv().watch(Range::prefix("/w/")).expect("watch");
     assert!(matches!(watch.next().await, Ok(WatchUpdate::Snapshot { .. })));
-    let alone = serves(&cluster, 1).await;
+    let alone = member_with_watches(&cluster, 1).await;
     let client = connect(vec![cluster.endpoints()[alone].clone(), cluster.endpoints()[(alone + 1) % 3].clone()]).await;
     let lock = client.lock("k", TTL).await.expect("lock");
     let leadership = client.campaign("e", "me", TTL).await.expect("campaign");

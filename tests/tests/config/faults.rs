@@ -18,7 +18,7 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
     let mut revision = source.save(&leaves(3, 0)).await.expect("save");
     for round in 1..=2 {
         let txns = server.metrics().await.requests_of("Txn");
-        proxy.hold_answers();
+        proxy.hold_responses();
         let (saver, conditional) = (source.clone(), round % 2 == 0);
         let document = leaves(3 * round, round as i64);
         let save = tokio::spawn(async move {
@@ -53,7 +53,7 @@ async fn after_a_lost_save_the_next_one_is_right_whatever_became_of_it() {
     source.save(&json(r#"{"a": 1, "b": 1}"#)).await.expect("save");
     for arrives in [true, false] {
         if arrives {
-            proxy.hold_answers()
+            proxy.hold_responses()
         } else {
             proxy.hold_requests()
         }

@@ -22,7 +22,7 @@ pub(crate) fn json(json: &str) -> Document {
     Document::from_json(json).expect("JSON")
 }
 
-/// A document of `count` leaves, all with this value.
+/// A document of `count` leaves (values that are not maps), all with this value.
 pub(crate) fn leaves(count: usize, value: i64) -> Document {
     Document::new((0..count).map(|n| (format!("leaf{n:05}"), Value::from(value))).collect::<Map>())
 }
@@ -36,7 +36,7 @@ pub(crate) async fn stored(client: &Client) -> BTreeMap<String, (String, i64)> {
 }
 
 /// Expects an error of this kind that says that nothing was applied.
-pub(crate) fn fails<T: std::fmt::Debug>(kind: ErrorKind, result: Result<T>) -> Error {
+pub(crate) fn expect_error<T: std::fmt::Debug>(kind: ErrorKind, result: Result<T>) -> Error {
     let error = result.expect_err("must fail");
     assert_eq!(error.kind(), kind, "{error}");
     assert!(!error.maybe_applied(), "{error}");

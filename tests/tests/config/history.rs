@@ -9,16 +9,16 @@ use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
 use crate::watching::next;
 
 const HISTORY: &str = "/go-core/.gocore-history/app/";
 
-fn recording(client: &Client) -> EtcdSource {
-    limited(client, HistoryOptions::default())
+fn source_with_history(client: &Client) -> EtcdSource {
+    source_with_limits(client, HistoryOptions::default())
 }
 
-fn limited(client: &Client, options: HistoryOptions) -> EtcdSource {
+fn source_with_limits(client: &Client, options: HistoryOptions) -> EtcdSource {
     client.config_source("app").expect("source").with_history(options).expect("valid limits")
 }
 
@@ -32,7 +32,7 @@ async fn keys(client: &Client, below: &str) -> Vec<String> {
 }
 
 /// Ten values with about this many bytes together.
-fn large(bytes: usize, letter: &str) -> Document {
+fn large_document(bytes: usize, letter: &str) -> Document {
     Document::new((0..10).map(|n| (format!("v{n}"), letter.repeat(bytes / 10).into())).collect::<Map>())
 }
 
@@ -41,11 +41,11 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
     let (_server, client, plain) = server_with_source().await;
     plain.save(&json(r#"{"a": 0}"#)).await.expect("save");
     assert_eq!(keys(&client, "").await, [""; 0], "off by default");
-    let source = recording(&client);
+    let source = source_with_history(&client);
     let first = source.clone().with_message("why").save(&json(r#"{"a": 1}"#)).await.expect("save");
     let unchanged = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
     client.kv().put(format!("{PREFIX}b"), "010").await.expect("put");
-    fails(ErrorKind::Conflict, source.save_if(&json("{}"), unchanged).await);
+    expect_error(ErrorKind::Conflict, source.save_if(&json("{}"), unchanged).await);
     source.save(&json("{}")).await.expect("save");
     client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     source.save_if(&json(r#"{"a": 2}"#), 0).await.expect("save");
@@ -57,7 +57,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
     assert!(!own.host.is_empty() || !cfg!(target_os = "linux"));
     assert_eq!(source.load_version(3).await.expect("version").to_yaml(), "a: 1\nb: 010\n");
     assert_eq!(source.load_version(4).await.expect("version"), json("{}"));
-    fails(ErrorKind::NotFound, source.rollback(5).await);
+    expect_error(ErrorKind::NotFound, source.rollback(5).await);
 
     let mut watch = plain.watch().expect("watch");
     next(&mut watch).await;
@@ -70,7 +70,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
 #[tokio::test]
 async fn concurrent_saves_have_one_version_each_in_their_order() {
     let (_server, client, plain) = server_with_source().await;
-    let saves = (0..12).map(async |n| recording(&client).save(&leaves(1 + 20 * n, 1)).await);
+    let saves = (0..12).map(async |n| source_with_history(&client).save(&leaves(1 + 20 * n, 1)).await);
     let mut revisions = try_join_all(saves).await.expect("all are saved");
     revisions.sort_unstable();
     assert_eq!(plain.history().await.expect("history").iter().map(|it| it.revision).collect::<Vec<_>>(), revisions);
@@ -80,18 +80,18 @@ async fn concurrent_saves_have_one_version_each_in_their_order() {
 #[tokio::test]
 async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of_the_last_save() {
     let (_server, client, _) = server_with_source().await;
-    limited(&client, HistoryOptions::default().max_versions(3).max_bytes(2500))
+    source_with_limits(&client, HistoryOptions::default().max_versions(3).max_bytes(2500))
         .save(&leaves(1, 0))
         .await
         .expect("save");
-    let source = recording(&client);
+    let source = source_with_history(&client);
     for value in 1..=4 {
         source.save(&leaves(1, value)).await.expect("save");
     }
     assert_eq!(actions(&source).await, ["3 save", "4 save", "5 save"]);
-    assert!(fails(ErrorKind::NotFound, source.rollback(2).await).to_string().contains("has 3 to 5"));
+    assert!(expect_error(ErrorKind::NotFound, source.rollback(2).await).to_string().contains("has 3 to 5"));
     for (bytes, letter, kept) in [(1000, "a", 3), (1000, "b", 3), (1000, "c", 2), (9000, "d", 2)] {
-        source.save(&large(bytes, letter)).await.expect("save");
+        source.save(&large_document(bytes, letter)).await.expect("save");
         assert_eq!((keys(&client, "log/").await.len(), keys(&client, "doc/").await.len()), (kept, kept), "{letter}");
     }
 }
@@ -99,29 +99,29 @@ async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of
 #[tokio::test]
 async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
     let (_server, client, plain) = server_with_source().await;
-    plain.save(&large(1_500_000, "a")).await.expect("save");
-    let source = recording(&client);
-    source.save(&large(1_500_000, "b")).await.expect("save");
+    plain.save(&large_document(1_500_000, "a")).await.expect("save");
+    let source = source_with_history(&client);
+    source.save(&large_document(1_500_000, "b")).await.expect("save");
     let before = keys(&client, "").await;
-    fails(ErrorKind::ResourceExhausted, source.save(&large(1_700_000, "c")).await);
+    expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(1_700_000, "c")).await);
     assert_eq!(keys(&client, "").await, before);
     source.rollback(1).await.expect("rollback");
-    assert!(plain.load().await.expect("load").flat() == large(1_500_000, "a").flat());
+    assert!(plain.load().await.expect("load").flat() == large_document(1_500_000, "a").flat());
     // 2727 values need the most operations that fit into two levels of nested transactions.
     for (count, value) in [(2727, 1), (2727, 2), (101, 3)] {
         source.save(&leaves(count, value)).await.expect("save");
     }
 
     let small = Server::start(ServerOptions::new().flag("--max-request-bytes=300000")).await;
-    let source = recording(&client_of(&small).await);
-    source.save(&large(200_000, "a")).await.expect("the copy is sent alone");
-    assert!(source.load_version(1).await.expect("version") == large(200_000, "a"));
+    let source = source_with_history(&client_of(&small).await);
+    source.save(&large_document(200_000, "a")).await.expect("the copy is sent alone");
+    assert!(source.load_version(1).await.expect("version") == large_document(200_000, "a"));
 }
 
 #[tokio::test]
 async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     let (_server, client, _) = server_with_source().await;
-    let source = recording(&client);
+    let source = source_with_history(&client);
     for value in 1..=3 {
         source.save(&leaves(1, value)).await.expect("save");
     }
@@ -133,14 +133,14 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     }
     let before = stored(&client).await;
     for version in 1..=3 {
-        let error = fails(ErrorKind::Malformed, source.rollback(version).await);
+        let error = expect_error(ErrorKind::Malformed, source.rollback(version).await);
         assert!(error.key().is_some_and(|key| key.starts_with(HISTORY)), "{error}");
     }
     assert_eq!(stored(&client).await, before);
     source.save(&leaves(1, 4)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 save", "2 save", "3 damaged", "4 changed by others", "5 save"]);
     assert!(!keys(&client, "").await.concat().contains("abandoned"));
-    recording(&client).forget_history().await.expect("forget");
+    source_with_history(&client).forget_history().await.expect("forget");
     source.save(&leaves(1, 5)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 changed by others", "2 save"]);
 }
@@ -148,16 +148,16 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
 #[tokio::test]
 async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
     let (server, client, plain) = server_with_source().await;
-    let (source, kv) = (recording(&client), client.kv());
+    let (source, kv) = (source_with_history(&client), client.kv());
     let previous = async || {
         for _ in 0..7 {
             kv.put("/other", "").await.expect("put");
         }
         source.load_version(None).await.map(|document| document.to_json())
     };
-    fails(ErrorKind::NotFound, previous().await);
+    expect_error(ErrorKind::NotFound, previous().await);
     source.save(&json(r#"{"a": 1}"#)).await.expect("save");
-    fails(ErrorKind::NotFound, previous().await);
+    expect_error(ErrorKind::NotFound, previous().await);
     for key in ["b", "c"] {
         kv.put(format!("{PREFIX}{key}"), "2").await.expect("put");
     }
@@ -178,9 +178,9 @@ async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
 async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a_conflict() {
     let server = Server::plain().await;
     let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);
-    let source = recording(&client([proxy.endpoint()]).await);
+    let source = source_with_history(&client([proxy.endpoint()]).await);
     let first = source.save(&leaves(3, 1)).await.expect("save");
-    proxy.hold_answers();
+    proxy.hold_responses();
     let saver = source.clone();
     let save = tokio::spawn(async move { saver.save(&leaves(3, 2)).await });
     eventually(WAIT_TIMEOUT, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
@@ -189,7 +189,7 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
     assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());
     source.load().await.expect("a read connects again");
     source.save(&leaves(3, 2)).await.expect("the program tries again");
-    fails(ErrorKind::Conflict, source.rollback_if(1, first).await);
+    expect_error(ErrorKind::Conflict, source.rollback_if(1, first).await);
     assert_eq!(actions(&source).await, ["1 save", "2 save"]);
 }
 
@@ -197,7 +197,7 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
 async fn without_the_permission_a_save_is_not_recorded_and_with_it_the_etcd_user_is() {
     let server = Server::restricted().await;
     server.grant(Permission::write(PREFIX).with_prefix()).await;
-    let source = recording(&client_of_user(&server).await);
+    let source = source_with_history(&client_of_user(&server).await);
     source.save(&leaves(1, 1)).await.expect("a user who may only write");
     server.grant(Permission::read_write(PREFIX).with_prefix()).await;
     server.grant(Permission::read(HISTORY).with_prefix()).await;

@@ -6,15 +6,15 @@ use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
-use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
 
 /// A document of `count` leaves, with paths and values of these lengths.
-fn heavy(count: usize, path: usize, value: usize) -> Document {
+fn large_document(count: usize, path: usize, value: usize) -> Document {
     let leaf = |n: usize| (format!("{n:0path$}"), Value::from("x".repeat(value)));
     Document::new((0..count).map(leaf).collect::<Map>())
 }
 
-fn names_the_limit(error: &Error, at_least: usize) {
+fn assert_names_limit(error: &Error, at_least: usize) {
     let text = error.to_string();
     let size = text.split("the request has ").nth(1).and_then(|rest| rest.split(' ').next());
     let size: usize = size.and_then(|size| size.parse().ok()).unwrap_or_else(|| panic!("no size: {text}"));
@@ -29,10 +29,10 @@ async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
     let before = stored(&client).await;
     let revision = source.load().await.expect("load").revision();
     // etcd itself refuses the first document, its gRPC server the other.
-    let refused = fails(ErrorKind::ResourceExhausted, source.save_if(&heavy(2, 10, 1_000_000), revision).await);
-    names_the_limit(&refused, 2_000_000);
-    let refused = fails(ErrorKind::ResourceExhausted, source.save(&heavy(3, 10, 1_000_000)).await);
-    names_the_limit(&refused, 3_000_000);
+    let refused = expect_error(ErrorKind::ResourceExhausted, source.save_if(&large_document(2, 10, 1_000_000), revision).await);
+    assert_names_limit(&refused, 2_000_000);
+    let refused = expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(3, 10, 1_000_000)).await);
+    assert_names_limit(&refused, 3_000_000);
     assert_eq!(stored(&client).await, before);
     source.save(&json(r#"{"a": 1}"#)).await.expect("the source still works");
 }
@@ -42,7 +42,7 @@ async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
 async fn what_etcd_has_room_for_is_saved_whatever_the_source_knows() {
     let (_server, client, source) = server_with_source().await;
     client.kv().put(format!("{PREFIX}more"), "1").await.expect("put");
-    let document = heavy(4000, 250, 10);
+    let document = large_document(4000, 250, 10);
     let revision = source.save(&document).await.expect("save");
     assert_eq!(source.load().await.expect("load"), document.with_revision(revision));
 }
@@ -52,7 +52,7 @@ async fn a_server_with_a_higher_limit_accepts_larger_documents() {
     let options = ServerOptions::new().flag("--max-request-bytes=8000000");
     let server = Server::start(options).await;
     let source = client_of(&server).await.config_source("app").expect("source");
-    let document = heavy(2, 10, 1_000_000);
+    let document = large_document(2, 10, 1_000_000);
     let revision = source.save(&document).await.expect("save");
     assert_eq!(source.load().await.expect("load"), document.with_revision(revision));
 }
@@ -92,8 +92,8 @@ async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
         assert!(change.revision >= revision);
     }
     let other = client.config_source("apps").expect("source");
-    fails(ErrorKind::PermissionDenied, other.load().await);
-    fails(ErrorKind::PermissionDenied, other.save(&leaves(3, 1)).await);
-    fails(ErrorKind::PermissionDenied, other.save_if(&leaves(3, 1), 0).await);
-    fails(ErrorKind::PermissionDenied, other.watch().expect("watch").next().await);
+    expect_error(ErrorKind::PermissionDenied, other.load().await);
+    expect_error(ErrorKind::PermissionDenied, other.save(&leaves(3, 1)).await);
+    expect_error(ErrorKind::PermissionDenied, other.save_if(&leaves(3, 1), 0).await);
+    expect_error(ErrorKind::PermissionDenied, other.watch().expect("watch").next().await);
 }

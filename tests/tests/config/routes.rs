@@ -60,7 +60,7 @@ enum Hop {
     Yaml,
 }
 
-async fn through(source: &dyn Source, document: &Document) -> Document {
+async fn save_and_load(source: &dyn Source, document: &Document) -> Document {
     source.save(document).await.expect("save");
     source.load().await.expect("load")
 }
@@ -79,12 +79,12 @@ async fn whatever_route_a_file_takes_a_program_reads_the_same_values() {
         for hop in &route {
             let new_source = || -> EtcdSource { client.config_source("other").unwrap() };
             document = match hop {
-                Hop::Etcd => through(&etcd, &document).await,
-                Hop::NewSource => through(&new_source(), &document).await,
-                Hop::File => through(&file("used"), &document).await,
+                Hop::Etcd => save_and_load(&etcd, &document).await,
+                Hop::NewSource => save_and_load(&new_source(), &document).await,
+                Hop::File => save_and_load(&file("used"), &document).await,
                 Hop::NewFile => {
                     drop(fs::remove_file(folder.path().join("new.yaml")));
-                    through(&file("new"), &document).await
+                    save_and_load(&file("new"), &document).await
                 }
                 Hop::Yaml => Document::from_yaml(&document.to_yaml()).unwrap(),
             };

@@ -4,7 +4,7 @@ use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 
-use crate::fixtures::{PREFIX, fails, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
 
 #[tokio::test]
 async fn a_document_is_stored_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {
@@ -81,7 +81,7 @@ async fn a_document_of_any_size_replaces_another_in_one_revision() {
 #[tokio::test]
 async fn an_empty_document_is_stored_and_no_document_is_not_found() {
     let (_server, client, source) = server_with_source().await;
-    let error = fails(ErrorKind::NotFound, source.load().await);
+    let error = expect_error(ErrorKind::NotFound, source.load().await);
     assert_eq!(error.key(), Some(PREFIX));
     let revision = source.save(&json("{}")).await.expect("save");
     assert_eq!(stored(&client).await, [(String::new(), ("{}".to_owned(), revision))].into());
@@ -95,7 +95,7 @@ async fn a_malformed_value_is_named_with_its_key_line_and_column_and_can_be_save
     let (_server, client, source) = server_with_source().await;
     client.kv().put(format!("{PREFIX}a"), "1").await.expect("put");
     client.kv().put(format!("{PREFIX}b"), "x: 1\ny: ]").await.expect("put");
-    let error = fails(ErrorKind::Malformed, source.load().await);
+    let error = expect_error(ErrorKind::Malformed, source.load().await);
     assert_eq!(error.key(), Some("/go-core/config/app/b"));
     assert!(error.to_string().starts_with("config.load: malformed: line 2, column 4: "), "{error}");
     source.save(&json(r#"{"a": 1, "b": 2}"#)).await.expect("save");
@@ -111,18 +111,18 @@ async fn names_are_those_of_the_go_package_and_a_nested_name_needs_an_option() {
         assert_eq!(source.name(), format!("/go-core/config/{path}"));
     }
     let nested = ConfigSourceOptions { allow_nested_name: true };
-    let error = fails(ErrorKind::InvalidArgument, client.config_source("app/eu"));
+    let error = expect_error(ErrorKind::InvalidArgument, client.config_source("app/eu"));
     assert!(error.to_string().contains("name: must not contain an inner '/'"), "{error}");
     for name in [" ", "a\0b", &"x".repeat(1025)] {
-        fails(ErrorKind::InvalidArgument, client.config_source(name));
-        fails(ErrorKind::InvalidArgument, client.config_source_with(name, nested));
+        expect_error(ErrorKind::InvalidArgument, client.config_source(name));
+        expect_error(ErrorKind::InvalidArgument, client.config_source_with(name, nested));
     }
     let inner = client.config_source_with("/app/eu/", nested).expect("source");
     inner.save(&json(r#"{"a": 1}"#)).await.expect("save");
     let outer = client.config_source("app").expect("source");
     assert_eq!(outer.load().await.expect("load").to_json(), r#"{"eu/a":1}"#);
     outer.save(&json(r#"{"a": 1}"#)).await.expect("save");
-    fails(ErrorKind::NotFound, inner.load().await);
+    expect_error(ErrorKind::NotFound, inner.load().await);
 }
 
 #[tokio::test]
@@ -130,11 +130,11 @@ async fn a_document_that_would_not_round_trip_is_refused_before_anything_is_sent
     let (server, _client, source) = server_with_source().await;
     let before = server.metrics().await.requests_of("Txn");
     for document in [r#"{"a": 1, "A": 2}"#, r#"{"a": {"b": 1}, "a.b": 2}"#, r#"{"": 1}"#, r#"{"a\u0000": 1}"#] {
-        let error = fails(ErrorKind::InvalidArgument, source.save(&json(document)).await);
+        let error = expect_error(ErrorKind::InvalidArgument, source.save(&json(document)).await);
         assert!(error.to_string().starts_with("config.save: invalid argument: document: "), "{error}");
-        fails(ErrorKind::InvalidArgument, source.save_if(&json(document), 0).await);
+        expect_error(ErrorKind::InvalidArgument, source.save_if(&json(document), 0).await);
     }
-    let error = fails(ErrorKind::InvalidArgument, source.save_if(&json("{}"), -1).await);
+    let error = expect_error(ErrorKind::InvalidArgument, source.save_if(&json("{}"), -1).await);
     assert!(error.to_string().contains("revision: "), "{error}");
     assert_eq!(server.metrics().await.requests_of("Txn"), before);
 }

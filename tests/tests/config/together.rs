@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::fixtures::leaves;
 
 /// The value determines the number of leaves, so that an incomplete document or a mix of two is detected.
-fn saved(value: i64) -> Document {
+fn document_for(value: i64) -> Document {
     const SIZES: [usize; 6] = [1, 3, 90, 100, 140, 1100];
     leaves(SIZES[value.unsigned_abs() as usize % SIZES.len()], value)
 }
@@ -23,7 +23,7 @@ fn saved(value: i64) -> Document {
 /// The value of a document. Checks that the document was saved in this form.
 fn value_of(document: &Document) -> i64 {
     let value = document.get("leaf00000").and_then(|value| value.as_i64()).expect("the first leaf");
-    assert_eq!(document.flat(), saved(value).flat(), "a document that nobody has saved");
+    assert_eq!(document.flat(), document_for(value).flat(), "a document that nobody has saved");
     value
 }
 
@@ -36,7 +36,7 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let first = source(&client_of(&server).await);
-    first.save(&saved(0)).await.expect("save");
+    first.save(&document_for(0)).await.expect("save");
     let (next, over) = (Arc::new(AtomicI64::new(1)), Arc::new(AtomicBool::new(false)));
 
     let mut savers = JoinSet::new();
@@ -45,7 +45,7 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
         let mut rng = rng(&format!("saver {saver}"));
         savers.spawn(async move {
             for _ in 0..rounds(10) {
-                let document = saved(next.fetch_add(1, SeqCst));
+                let document = document_for(next.fetch_add(1, SeqCst));
                 if rng.bool() {
                     source.save(&document).await.expect("save");
                 } else {
@@ -96,7 +96,7 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     }
     over.store(true, SeqCst);
     readers.join_all().await;
-    first.save(&saved(-1)).await.expect("the last one");
+    first.save(&document_for(-1)).await.expect("the last one");
     let reported = timeout(WAIT_TIMEOUT, watchers.join_all()).await.expect("every watcher comes to the last document");
     println!("{reported:?} of {} documents", next.load(SeqCst));
 }

@@ -12,26 +12,26 @@ use tokio::time::timeout;
 use crate::fixtures::{PREFIX, json, leaves, server_with_source};
 
 /// How long the configuration must be absent before the watch reports it.
-const ABSENCE: Duration = Duration::from_secs(1);
+const ABSENCE_DELAY: Duration = Duration::from_secs(1);
 
 pub(crate) async fn next(watch: &mut ConfigWatch) -> ConfigChange {
     timeout(WAIT_TIMEOUT, watch.next()).await.expect("a change").expect("no error")
 }
 
 /// The document of the next change as JSON, and the changed paths.
-async fn reported(watch: &mut ConfigWatch) -> (String, String) {
+async fn next_as_json(watch: &mut ConfigWatch) -> (String, String) {
     let change = next(watch).await;
     let document = change.document.expect("a document");
     assert_eq!(document.revision(), change.revision);
     (document.to_json(), change.changed.join(" "))
 }
 
-fn is(document: &str, changed: &str) -> (String, String) {
+fn expected(document: &str, changed: &str) -> (String, String) {
     (document.to_owned(), changed.to_owned())
 }
 
 /// Checks that the watch reports nothing for a while.
-async fn silent(watch: &mut ConfigWatch) {
+async fn assert_no_change(watch: &mut ConfigWatch) {
     let reported = timeout(Duration::from_millis(300), watch.next()).await;
     assert!(reported.is_err(), "{reported:?}");
 }
@@ -63,7 +63,7 @@ async fn a_watch_reports_the_present_document_and_then_each_change() {
     let (_server, client, source) = server_with_source().await;
     source.save(&json(r#"{"a": 1, "b": {"c": "x"}}"#)).await.expect("save");
     let mut watch = source.watch().expect("watch");
-    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":{"c":"x"}}"#, "a b.c"));
+    assert_eq!(next_as_json(&mut watch).await, expected(r#"{"a":1,"b":{"c":"x"}}"#, "a b.c"));
     let revision = source.save(&json(r#"{"A": 1, "b": {"c": "z"}, "d": []}"#)).await.expect("save");
     client.kv().put("/go-core/config/apps/a", "2").await.expect("a neighbour");
     let change = next(&mut watch).await;
@@ -87,10 +87,10 @@ async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_unavailable_in_b
     let mut watch = source.watch().expect("watch");
     next(&mut watch).await;
     saver.delete().await;
-    silent(&mut watch).await;
+    assert_no_change(&mut watch).await;
     proxy.black_hole();
     saver.write(&leaves(3, 1)).await;
-    let reported = timeout(ABSENCE * 3, watch.next()).await;
+    let reported = timeout(ABSENCE_DELAY * 3, watch.next()).await;
     assert!(reported.is_err(), "{reported:?}");
     proxy.pass();
     let change = next(&mut watch).await;
@@ -105,14 +105,14 @@ async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that
     let mut look = async || poll_repeatedly(async || watch.next().await).await.expect("no error");
     let began = Instant::now();
     assert_eq!(look().await.document, None);
-    assert!(began.elapsed() >= ABSENCE, "{:?}", began.elapsed());
+    assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
     saver.write(&leaves(2, 1)).await;
     assert_eq!(look().await.document.expect("a document").flat(), leaves(2, 1).flat());
     let began = Instant::now();
     saver.delete().await;
     let change = look().await;
     assert_eq!((change.document, change.changed), (None, leaves(2, 1).flat().into_keys().collect()));
-    assert!(began.elapsed() >= ABSENCE, "{:?}", began.elapsed());
+    assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
 }
 
 #[tokio::test]
@@ -120,15 +120,15 @@ async fn a_malformed_value_is_reported_once_and_the_last_good_document_stays() {
     let (_server, client, source) = server_with_source().await;
     source.save(&json(r#"{"a": 1, "b": 1}"#)).await.expect("save");
     let mut watch = source.watch().expect("watch");
-    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":1}"#, "a b"));
+    assert_eq!(next_as_json(&mut watch).await, expected(r#"{"a":1,"b":1}"#, "a b"));
     client.kv().put(format!("{PREFIX}a"), "x: ]").await.expect("put");
     let error = timeout(WAIT_TIMEOUT, watch.next()).await.expect("an error").expect_err("malformed");
     assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/config/app/a")));
     assert!(error.to_string().starts_with("config.watch: malformed: line 1, column 4: "), "{error}");
     client.kv().put(format!("{PREFIX}b"), "2").await.expect("put");
-    silent(&mut watch).await;
+    assert_no_change(&mut watch).await;
     client.kv().put(format!("{PREFIX}a"), "1").await.expect("put");
-    assert_eq!(reported(&mut watch).await, is(r#"{"a":1,"b":2}"#, "b"));
+    assert_eq!(next_as_json(&mut watch).await, expected(r#"{"a":1,"b":2}"#, "b"));
 }
 
 #[tokio::test]
@@ -159,7 +159,7 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
             let change = next(&mut watch).await;
             assert_eq!(change.document.expect("a document").flat(), leaves(3 + round as usize, round).flat());
         }
-        silent(&mut watch).await;
+        assert_no_change(&mut watch).await;
     }
 }
 

@@ -12,16 +12,16 @@ use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
 
 /// Much less than the timeout of a request, after which a program without a cache gets an error.
-const AT_ONCE: Duration = Duration::from_secs(4);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(4);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const PREFIX: &str = "/go-core/config/app/";
 
 /// The client of a program that starts.
-async fn starting(endpoint: &str, cache: &Path) -> Client {
+async fn lazy_client(endpoint: &str, cache: &Path) -> Client {
     Client::connect(ClientConfig::new([endpoint]).lazy(true).cache_dir(cache)).await.expect("connect")
 }
 
-fn in_etcd(client: &Client) -> Manager<Settings> {
+fn etcd_manager(client: &Client) -> Manager<Settings> {
     manager(settings("a", 80)).source(client.config_source("app").expect("a source"))
 }
 
@@ -33,12 +33,12 @@ fn files(cache: &Path) -> Vec<std::path::PathBuf> {
 async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_configuration_and_instances() {
     let server = Server::plain().await;
     let cache = tempfile::tempdir().expect("a directory");
-    let near = client_of(&server).await;
+    let direct = client_of(&server).await;
     let billing = Descriptor::new("billing", "billing-1", "10.0.0.5:80");
-    let registration = near.register(billing.clone(), Duration::from_secs(300)).await.expect("register");
+    let registration = direct.register(billing.clone(), Duration::from_secs(300)).await.expect("register");
     {
-        let client = starting(&server.endpoint(), cache.path()).await;
-        let (manager, view) = (in_etcd(&client), client.service_view("billing").expect("a view"));
+        let client = lazy_client(&server.endpoint(), cache.path()).await;
+        let (manager, view) = (etcd_manager(&client), client.service_view("billing").expect("a view"));
         manager.start_watch().await.expect("watch");
         manager.write(settings("b", 81)).await.expect("write");
         view.wait_synced(1).await.expect("synced");
@@ -49,11 +49,11 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     }
 
     server.freeze();
-    let client = starting(&server.endpoint(), cache.path()).await;
-    let (manager, view) = (in_etcd(&client), client.service_view("billing").expect("a view"));
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    let (manager, view) = (etcd_manager(&client), client.service_view("billing").expect("a view"));
     let reported = HandlerCalls::of(&manager);
     let started = async { tokio::join!(manager.start_watch(), view.wait_synced(1)) };
-    let (watched, synced) = tokio::time::timeout(AT_ONCE, started).await.expect("at once");
+    let (watched, synced) = tokio::time::timeout(SHORT_TIMEOUT, started).await.expect("at once");
     watched.and(synced).expect("they begin");
     assert_eq!((manager.get().as_ref(), view.instances()), (&settings("b", 81), vec![billing]));
     assert_eq!(reported.next().await, "80 -> 81");
@@ -71,15 +71,15 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     eventually(WAIT_TIMEOUT, "etcd is back", is_current).await;
     assert!(manager.last_error().is_none());
     reported.assert_no_more();
-    near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
     assert_eq!(reported.next().await, "81 -> 82");
     registration.deregister().await.expect("deregister");
     eventually(WAIT_TIMEOUT, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
     client.close().await.expect("close");
 
     server.freeze();
-    let view = starting(&server.endpoint(), cache.path()).await.service_view("billing").expect("a view");
-    tokio::time::timeout(AT_ONCE, view.wait_synced(0)).await.expect("at once").expect("the last list");
+    let view = lazy_client(&server.endpoint(), cache.path()).await.service_view("billing").expect("a view");
+    tokio::time::timeout(SHORT_TIMEOUT, view.wait_synced(0)).await.expect("at once").expect("the last list");
     assert_eq!(view.instances(), []);
 }
 
@@ -87,19 +87,19 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
 async fn a_refused_configuration_is_not_what_the_next_start_starts_with() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
-    let near = client_of(&server).await;
-    let client = starting(&proxy.endpoint(), cache.path()).await;
-    let manager = in_etcd(&client);
+    let direct = client_of(&server).await;
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
+    let manager = etcd_manager(&client);
     manager.start_watch().await.expect("watch");
     let reported = HandlerCalls::of(&manager);
-    near.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
+    direct.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
     assert!(reported.next().await.contains("must not be 0"));
     client.config_source("app").expect("a source").load().await.expect("a source without a manager accepts it");
     client.close().await.expect("close");
 
     proxy.black_hole();
-    let client = starting(&proxy.endpoint(), cache.path()).await;
-    let read = tokio::time::timeout(AT_ONCE, in_etcd(&client).read()).await;
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
+    let read = tokio::time::timeout(SHORT_TIMEOUT, etcd_manager(&client).read()).await;
     assert_eq!(read.expect("at once").expect("read").server.port, 80);
 }
 
@@ -107,12 +107,12 @@ async fn a_refused_configuration_is_not_what_the_next_start_starts_with() {
 async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
-    let near = client_of(&server).await;
+    let direct = client_of(&server).await;
     let port =
         async |source: &EtcdSource| source.load().await.expect("load").get("port").and_then(|port| port.as_i64());
     for value in [80, 81] {
-        near.kv().put(format!("{PREFIX}port"), value.to_string()).await.expect("put");
-        let client = starting(&proxy.endpoint(), cache.path()).await;
+        direct.kv().put(format!("{PREFIX}port"), value.to_string()).await.expect("put");
+        let client = lazy_client(&proxy.endpoint(), cache.path()).await;
         let source = client.config_source("app").expect("a source");
         eventually(WAIT_TIMEOUT, "the stored value", async || (port(&source).await == Some(value)).then_some(())).await;
         client.close().await.expect("close");
@@ -125,15 +125,15 @@ async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever(
 async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
-    let source = |client: &Client| client.config_source("app").expect("a source").with_timeout(AT_ONCE);
-    let near = client_of(&server).await;
-    near.kv().put(format!("{PREFIX}port"), "0x10 # [\"Port\"]").await.expect("put");
-    let client = starting(&proxy.endpoint(), cache.path()).await;
+    let source = |client: &Client| client.config_source("app").expect("a source").with_timeout(SHORT_TIMEOUT);
+    let direct = client_of(&server).await;
+    direct.kv().put(format!("{PREFIX}port"), "0x10 # [\"Port\"]").await.expect("put");
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     let document = source(&client).load().await.expect("load");
     client.close().await.expect("close");
 
     proxy.black_hole();
-    let client = starting(&proxy.endpoint(), cache.path()).await;
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     assert_eq!(source(&client).load().await.expect("the last document"), document);
     let mut watch = source(&client).watch().expect("a watch");
     assert_eq!(watch.next().await.expect("the last document").document, Some(document));
@@ -144,13 +144,13 @@ async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
     log.until(WAIT_TIMEOUT, &["WARN", "damaged or incomplete"]).await;
 
     proxy.pass();
-    near.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
+    direct.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     assert_eq!(watch.next().await.expect("deleted").document, None);
     assert_eq!(source(&client).load().await.expect_err("deleted").kind(), ErrorKind::NotFound);
     client.close().await.expect("close");
 
     proxy.black_hole();
-    let client = starting(&proxy.endpoint(), cache.path()).await;
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     assert_eq!(source(&client).load().await.expect_err("nothing was stored").kind(), ErrorKind::NotFound);
     assert_eq!(source(&client).watch().expect("a watch").next().await.expect("nothing was stored").document, None);
 }
@@ -162,13 +162,13 @@ async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_
     let with_overlay = |client: &Client| {
         manager(settings("a", 80)).path(home.path()).overlay(client.config_source("app").expect("a source"))
     };
-    let client = starting(&server.endpoint(), cache.path()).await;
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
     with_overlay(&client).read().await.expect("read");
     client.close().await.expect("close");
 
     server.freeze();
-    let manager = with_overlay(&starting(&server.endpoint(), cache.path()).await);
-    tokio::time::timeout(AT_ONCE, manager.start_watch()).await.expect("at once").expect("watch");
+    let manager = with_overlay(&lazy_client(&server.endpoint(), cache.path()).await);
+    tokio::time::timeout(SHORT_TIMEOUT, manager.start_watch()).await.expect("at once").expect("watch");
     assert!(manager.last_error().is_some());
     server.thaw();
     eventually(WAIT_TIMEOUT, "etcd is back", async || manager.last_error().is_none().then_some(())).await;
@@ -178,48 +178,48 @@ async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_
 async fn a_late_answer_is_what_the_next_start_starts_with() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
-    let near = client_of(&server).await;
+    let direct = client_of(&server).await;
     let port = async |client: &Client| {
         let document = client.config_source("app").expect("a source").load().await.expect("load");
         document.get("port").and_then(|port| port.as_i64())
     };
-    near.kv().put(format!("{PREFIX}port"), "80").await.expect("put");
-    let client = starting(&proxy.endpoint(), cache.path()).await;
+    direct.kv().put(format!("{PREFIX}port"), "80").await.expect("put");
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     assert_eq!(port(&client).await, Some(80));
     client.close().await.expect("close");
     let [file] = files(cache.path()).try_into().expect("one file");
     let before = fs::read(&file).expect("read");
 
-    near.kv().put(format!("{PREFIX}port"), "81").await.expect("put");
+    direct.kv().put(format!("{PREFIX}port"), "81").await.expect("put");
     server.freeze();
-    let client = starting(&proxy.endpoint(), cache.path()).await;
+    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     assert_eq!(port(&client).await, Some(80));
     server.thaw();
     eventually(WAIT_TIMEOUT, "the file has changed", async || (fs::read(&file).ok()? != before).then_some(())).await;
     client.close().await.expect("close");
 
     proxy.black_hole();
-    assert_eq!(port(&starting(&proxy.endpoint(), cache.path()).await).await, Some(81));
+    assert_eq!(port(&lazy_client(&proxy.endpoint(), cache.path()).await).await, Some(81));
 }
 
 #[tokio::test]
 async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_reports_it() {
     let server = Server::plain().await;
-    let (cache, near) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    let (cache, direct) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
     let restarted = async || {
         Client::connect(ClientConfig::new([server.endpoint()]).cache_dir(cache.path())).await.expect("connect")
     };
     let client = restarted().await;
-    in_etcd(&client).write(settings("b", 81)).await.expect("write");
+    etcd_manager(&client).write(settings("b", 81)).await.expect("write");
     client.close().await.expect("close");
     for file in files(cache.path()) {
         File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
     }
-    near.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
+    direct.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
 
     let client = restarted().await;
-    assert_eq!(in_etcd(&client).read().await.expect_err("without the option").kind(), ErrorKind::Malformed);
-    let manager = in_etcd(&client).start_with_last_accepted(true);
+    assert_eq!(etcd_manager(&client).read().await.expect_err("without the option").kind(), ErrorKind::Malformed);
+    let manager = etcd_manager(&client).start_with_last_accepted(true);
     manager.read().await.expect("read");
     manager.start_watch().await.expect("watch");
     assert_eq!(manager.get().as_ref(), &settings("b", 81));
@@ -227,7 +227,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     assert!(error.contains("the last accepted one applies") && manager.age() >= Some(DAY), "{error}");
     assert!(manager.read().await.is_err(), "only the first read falls back");
 
-    near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
     eventually(WAIT_TIMEOUT, "it is current", async || (manager.age() == Some(Duration::ZERO)).then_some(())).await;
     assert_eq!((manager.get().server.port, manager.last_error().is_none()), (82, true));
 }
@@ -235,8 +235,8 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
 /// A cache directory with yesterday's accepted port 81, while etcd has the refused port 0.
 async fn cache_before_a_refused_port(server: &Server) -> tempfile::TempDir {
     let cache = tempfile::tempdir().expect("a directory");
-    let client = starting(&server.endpoint(), cache.path()).await;
-    in_etcd(&client).write(settings("b", 81)).await.expect("write");
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    etcd_manager(&client).write(settings("b", 81)).await.expect("write");
     client.close().await.expect("close");
     for file in files(cache.path()) {
         File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
@@ -250,8 +250,8 @@ async fn a_program_that_runs_with_the_last_accepted_configuration_writes_its_del
     let server = Server::plain().await;
     let cache = cache_before_a_refused_port(&server).await;
     for _ in 0..2 {
-        let client = starting(&server.endpoint(), cache.path()).await;
-        let manager = in_etcd(&client).start_with_last_accepted(true);
+        let client = lazy_client(&server.endpoint(), cache.path()).await;
+        let manager = etcd_manager(&client).start_with_last_accepted(true);
         manager.start_watch().await.expect("watch");
         assert_eq!(manager.get().server.port, 81);
         assert!(manager.age() >= Some(DAY), "{:?}", manager.age());
@@ -265,7 +265,7 @@ async fn the_age_keeps_growing_when_etcd_returns_with_a_refused_configuration() 
     let server = Server::plain().await;
     let cache = cache_before_a_refused_port(&server).await;
     server.freeze();
-    let manager = in_etcd(&starting(&server.endpoint(), cache.path()).await);
+    let manager = etcd_manager(&lazy_client(&server.endpoint(), cache.path()).await);
     manager.start_watch().await.expect("watch");
     let before = manager.age();
     server.thaw();
@@ -280,22 +280,22 @@ async fn the_age_keeps_growing_when_etcd_returns_with_a_refused_configuration() 
 #[tokio::test]
 async fn a_manager_that_reads_once_starts_with_the_late_answer_of_its_last_run() {
     let server = Server::plain().await;
-    let (cache, near) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
-    let client = starting(&server.endpoint(), cache.path()).await;
-    in_etcd(&client).write(settings("a", 81)).await.expect("write");
+    let (cache, direct) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    etcd_manager(&client).write(settings("a", 81)).await.expect("write");
     client.close().await.expect("close");
-    near.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
 
     let contents = || files(cache.path()).iter().filter_map(|file| fs::read(file).ok()).collect::<Vec<_>>();
     let before = contents();
     server.freeze();
-    let client = starting(&server.endpoint(), cache.path()).await;
-    assert_eq!(in_etcd(&client).read().await.expect("read").server.port, 81);
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 81);
     server.thaw();
     eventually(WAIT_TIMEOUT, "the answer is written", async || (contents() != before).then_some(())).await;
     client.close().await.expect("close");
 
     server.freeze();
-    let client = starting(&server.endpoint(), cache.path()).await;
-    assert_eq!(in_etcd(&client).read().await.expect("read").server.port, 82);
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 82);
 }

@@ -14,7 +14,7 @@ use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
 
 const PREFIX: &str = "/go-core/config/app/";
 
-async fn in_etcd(client: &Client, defaults: Settings) -> Manager<Settings> {
+async fn etcd_manager(client: &Client, defaults: Settings) -> Manager<Settings> {
     manager(defaults).source(client.config_source("app").expect("a source"))
 }
 
@@ -36,7 +36,7 @@ async fn save_as_go(client: &Client, between: Duration, leaves: &[(&str, &str)])
 async fn programs_that_start_at_once_end_with_one_document() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let managers = futures_util::future::join_all((1..=8).map(|port| in_etcd(&client, settings("a", port)))).await;
+    let managers = futures_util::future::join_all((1..=8).map(|port| etcd_manager(&client, settings("a", port)))).await;
     let read = futures_util::future::join_all(managers.iter().map(Manager::read)).await;
     let ports: Vec<u16> = read.iter().map(|settings| settings.as_ref().expect("read").server.port).collect();
     assert!(ports.iter().all(|port| *port == ports[0]), "{ports:?}");
@@ -47,7 +47,7 @@ async fn programs_that_start_at_once_end_with_one_document() {
 async fn defaults_do_not_come_between_the_two_requests_of_a_program_in_go() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let manager = in_etcd(&client, settings("default", 80)).await;
+    let manager = etcd_manager(&client, settings("default", 80)).await;
     let leaves = [("host", "go"), ("maxconnections", "5"), ("server.port", "7"), ("newer", "1")];
     let saved = save_as_go(&client, Duration::from_millis(500), &leaves);
     let (read, ()) = tokio::join!(manager.read(), saved);
@@ -64,9 +64,9 @@ async fn defaults_do_not_come_between_the_two_requests_of_a_program_in_go() {
 }
 
 /// A configuration in which another program adds a value each time before it is saved.
-struct Contended<S>(S, Client, AtomicUsize);
+struct ContendedSource<S>(S, Client, AtomicUsize);
 
-impl<S: Source> Source for Contended<S> {
+impl<S: Source> Source for ContendedSource<S> {
     fn name(&self) -> &str {
         self.0.name()
     }
@@ -91,8 +91,8 @@ impl<S: Source> Source for Contended<S> {
 async fn a_write_keeps_the_values_of_concurrent_writes() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    in_etcd(&client, settings("a", 1)).await.read().await.expect("read");
-    let source = Contended(client.config_source("app").expect("a source"), client.clone(), AtomicUsize::new(0));
+    etcd_manager(&client, settings("a", 1)).await.read().await.expect("read");
+    let source = ContendedSource(client.config_source("app").expect("a source"), client.clone(), AtomicUsize::new(0));
     let manager = manager(settings("a", 1)).source(source);
     manager.read().await.expect("read");
     manager.write(settings("a", 2)).await.expect("no conflict");
@@ -104,8 +104,8 @@ async fn a_write_keeps_the_values_of_concurrent_writes() {
 async fn every_save_is_reported_once_and_never_partly() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let manager = in_etcd(&client, settings("a", 1)).await;
-    let other = in_etcd(&client, settings("a", 1)).await;
+    let manager = etcd_manager(&client, settings("a", 1)).await;
+    let other = etcd_manager(&client, settings("a", 1)).await;
     let (reported, other_reported) = (HandlerCalls::of(&manager), HandlerCalls::of(&other));
     manager.start_watch().await.expect("watch");
     other.start_watch().await.expect("watch");
@@ -129,7 +129,7 @@ async fn every_save_is_reported_once_and_never_partly() {
 async fn a_closed_client_ends_the_watch_and_the_configuration_stays() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let manager = in_etcd(&client, settings("a", 1)).await;
+    let manager = etcd_manager(&client, settings("a", 1)).await;
     manager.start_watch().await.expect("watch");
     client.close().await.expect("close");
     assert_eq!(manager.read().await.expect_err("closed").kind(), ErrorKind::Closed);
@@ -141,7 +141,7 @@ async fn a_closed_client_ends_the_watch_and_the_configuration_stays() {
 async fn concurrent_updates_are_all_applied() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let managers = futures_util::future::join_all((0..4).map(|_| in_etcd(&client, settings("a", 0)))).await;
+    let managers = futures_util::future::join_all((0..4).map(|_| etcd_manager(&client, settings("a", 0)))).await;
     let managers: Vec<_> = managers.into_iter().map(|manager| manager.validate(|_| Ok::<_, String>(()))).collect();
     let counts = managers.iter().map(async |manager| {
         for _ in 0..10 {
@@ -156,13 +156,13 @@ async fn concurrent_updates_are_all_applied() {
 #[tokio::test]
 async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let server = Server::plain().await;
-    let near = client_of(&server).await;
-    near.kv().put(format!("{PREFIX}server.port"), "2").await.expect("put");
+    let direct = client_of(&server).await;
+    direct.kv().put(format!("{PREFIX}server.port"), "2").await.expect("put");
     let proxy = Proxy::start(server.address());
     proxy.refuse();
     let config = ClientConfig::new([proxy.endpoint()]).lazy(true).request_timeout(Duration::from_millis(300));
     let client = Client::connect(config).await.expect("connect");
-    let manager = in_etcd(&client, settings("a", 80)).await;
+    let manager = etcd_manager(&client, settings("a", 80)).await;
     let reported = HandlerCalls::of(&manager);
     let error = manager.start_watch().await.expect_err("etcd is unavailable");
     assert!(error.is_retryable() && error.to_string().contains("call start_watch again"), "{error}");
@@ -174,7 +174,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
 
     // This manager waits until etcd is available.
     proxy.refuse();
-    let waiting = in_etcd(&client, settings("a", 80)).await;
+    let waiting = etcd_manager(&client, settings("a", 80)).await;
     let pass = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
         proxy.pass();
@@ -189,7 +189,7 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = Client::connect(ClientConfig::new([proxy.endpoint()])).await.expect("connect");
-    let manager = in_etcd(&client, settings("a", 1)).await;
+    let manager = etcd_manager(&client, settings("a", 1)).await;
     manager.start_watch().await.expect("watch");
     let is_current = async || (manager.age() == Some(Duration::ZERO)).then_some(());
     gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected", is_current).await;

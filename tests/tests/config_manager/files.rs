@@ -11,24 +11,24 @@ use gocore_etcd_tests::fixtures::poll_repeatedly;
 use tempfile::TempDir;
 
 /// Less than the 10 s after which the file is checked without a notification.
-const NOTIFIED: Duration = Duration::from_secs(7);
+const NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(7);
 
-struct Watched {
+struct WatchedFile {
     root: TempDir,
     watch: Box<dyn SourceWatch>,
 }
 
 /// A watch on `etc/app.yaml` in a new directory, which `prepare` has filled.
-fn watched(prepare: impl FnOnce(&Path)) -> Watched {
+fn watch_in_new_directory(prepare: impl FnOnce(&Path)) -> WatchedFile {
     let root = tempfile::tempdir().expect("a directory");
     prepare(root.path());
     let source = FileSource::new(root.path().join("etc"), "app").expect("a file source");
-    Watched { watch: source.watch().expect("a watch"), root }
+    WatchedFile { watch: source.watch().expect("a watch"), root }
 }
 
-/// Like [`watched`], with port 1 in the file.
-fn watched_file() -> Watched {
-    watched(|root| {
+/// Like [`watch_in_new_directory`], with port 1 in the file.
+fn watched_file() -> WatchedFile {
+    watch_in_new_directory(|root| {
         fs::create_dir(root.join("etc")).expect("a directory");
         write(&root.join("etc/app.yaml"), 1);
     })
@@ -38,13 +38,13 @@ fn write(file: &Path, port: i64) {
     fs::write(file, format!("port: {port}\n")).expect("written");
 }
 
-impl Watched {
+impl WatchedFile {
     fn path(&self, path: &str) -> PathBuf {
         self.root.path().join(path)
     }
 
     async fn next(&mut self) -> Result<ConfigChange> {
-        tokio::time::timeout(NOTIFIED, self.watch.next()).await.expect("a notification")
+        tokio::time::timeout(NOTIFICATION_TIMEOUT, self.watch.next()).await.expect("a notification")
     }
 
     async fn reports(&mut self, port: i64) {
@@ -97,7 +97,7 @@ async fn a_config_map_of_kubernetes_is_swapped_by_its_link() {
         fs::create_dir_all(root.join("etc").join(name)).expect("a directory");
         write(&root.join("etc").join(name).join("app.yaml"), port);
     };
-    let mut watched = watched(|root| {
+    let mut watched = watch_in_new_directory(|root| {
         generation(root, "..2024_1", 1);
         symlink("..2024_1", root.join("etc/..data")).expect("a link");
         symlink("..data/app.yaml", root.join("etc/app.yaml")).expect("a link");
@@ -114,7 +114,7 @@ async fn a_config_map_of_kubernetes_is_swapped_by_its_link() {
 
 #[tokio::test]
 async fn a_link_further_up_is_followed_to_where_it_leads() {
-    let mut watched = watched(|root| {
+    let mut watched = watch_in_new_directory(|root| {
         for (release, port) in [("releases/1/etc", 1), ("releases/2/etc", 2)] {
             fs::create_dir_all(root.join(release)).expect("a directory");
             write(&root.join(release).join("app.yaml"), port);
@@ -132,7 +132,7 @@ async fn a_link_further_up_is_followed_to_where_it_leads() {
 
 #[tokio::test]
 async fn file_and_directory_may_come_later_and_be_replaced() {
-    let mut watched = watched(|_| {});
+    let mut watched = watch_in_new_directory(|_| {});
     watched.reports_nothing_stored().await;
     fs::create_dir(watched.path("etc")).expect("a directory");
     write(&watched.path("etc/app.yaml"), 1);

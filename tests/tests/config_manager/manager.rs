@@ -114,19 +114,19 @@ impl Source for Overlay {
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
-        let is_away = self.0.load(Ordering::Relaxed);
-        let away = || Error::new(ErrorKind::Unavailable, "test").with_retryable(true);
-        async move { if is_away { Err(away()) } else { Ok(port(1)) } }.boxed()
+        let is_unavailable = self.0.load(Ordering::Relaxed);
+        let unavailable = || Error::new(ErrorKind::Unavailable, "test").with_retryable(true);
+        async move { if is_unavailable { Err(unavailable()) } else { Ok(port(1)) } }.boxed()
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
-        Ok(Box::new(Once(Some(port(2)))))
+        Ok(Box::new(OneChangeWatch(Some(port(2)))))
     }
 }
 
-struct Once(Option<Document>);
+struct OneChangeWatch(Option<Document>);
 
-impl SourceWatch for Once {
+impl SourceWatch for OneChangeWatch {
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>> {
         match self.0.take() {
             Some(document) => async { Ok(ConfigChange { document: Some(document), ..Default::default() }) }.boxed(),
@@ -163,8 +163,8 @@ async fn what_is_refused_and_then_reverted_leaves_no_error() {
     directory.write("server: {port: 0}");
     assert!(reported.next().await.contains("must not be 0"));
     directory.write("server: {port: 1}");
-    let well = async || manager.last_error().is_none().then_some(());
-    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "no error any more", well).await;
+    let has_no_error = async || manager.last_error().is_none().then_some(());
+    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "no error any more", has_no_error).await;
     reported.assert_no_more();
 }
 
@@ -299,16 +299,16 @@ async fn defaults_are_not_saved_if_the_option_is_off() {
 
 /// A source without revisions, whose first watch takes long to read the document.
 #[derive(Clone)]
-struct Slow(Arc<Stored>);
+struct SlowSource(Arc<SlowSourceState>);
 
-struct Stored {
+struct SlowSourceState {
     port: AtomicI64,
     watches: AtomicUsize,
     has_read: Semaphore,
     may_report: Semaphore,
 }
 
-impl Source for Slow {
+impl Source for SlowSource {
     fn name(&self) -> &str {
         "slow"
     }
@@ -320,11 +320,11 @@ impl Source for Slow {
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
         let is_first = self.0.watches.fetch_add(1, Ordering::Relaxed) == 0;
         let read = port(self.0.port.load(Ordering::Relaxed));
-        Ok(if is_first { Box::new(SlowWatch(Some(read), self.clone())) } else { Box::new(Once(Some(read))) })
+        Ok(if is_first { Box::new(SlowWatch(Some(read), self.clone())) } else { Box::new(OneChangeWatch(Some(read))) })
     }
 }
 
-struct SlowWatch(Option<Document>, Slow);
+struct SlowWatch(Option<Document>, SlowSource);
 
 impl SourceWatch for SlowWatch {
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>> {
@@ -339,13 +339,13 @@ impl SourceWatch for SlowWatch {
 
 #[tokio::test]
 async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back() {
-    let stored = Stored {
+    let stored = SlowSourceState {
         port: AtomicI64::new(1),
         watches: AtomicUsize::new(0),
         has_read: Semaphore::new(0),
         may_report: Semaphore::new(0),
     };
-    let source = Slow(Arc::new(stored));
+    let source = SlowSource(Arc::new(stored));
     let manager = manager(settings("a", 80)).source(source.clone());
     manager.start_watch().await.expect("watch");
     source.0.has_read.acquire().await.expect("open").forget();

@@ -13,8 +13,8 @@ use crate::fixtures::{Directory, HandlerCalls, manager, settings};
 #[tokio::test]
 async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later() {
     let server = Server::plain().await;
-    let near = client_of(&server).await;
-    near.kv().put("/go-core/config/app/server.port", "2").await.expect("put");
+    let direct = client_of(&server).await;
+    direct.kv().put("/go-core/config/app/server.port", "2").await.expect("put");
     let proxy = Proxy::start(server.address());
     proxy.refuse();
     let config = ClientConfig::new([proxy.endpoint()]).lazy(true).request_timeout(Duration::from_millis(500));
@@ -32,7 +32,7 @@ async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later()
     // `write` does not store the overlay's values in the file.
     manager.write(settings("written", 2)).await.expect("write");
     assert_eq!(reported.next().await, "2 -> 2");
-    near.kv().delete(Range::prefix("/go-core/config/app/")).await.expect("delete");
+    direct.kv().delete(Range::prefix("/go-core/config/app/")).await.expect("delete");
     assert_eq!(reported.next().await, "2 -> 1");
     directory.write("server: {port: 3}");
     assert_eq!(reported.next().await, "1 -> 3");

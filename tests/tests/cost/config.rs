@@ -6,7 +6,7 @@ use gocore_etcd_core::Range;
 use gocore_etcd_core::config::{Document, HistoryOptions, Map, Value};
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{least, warm};
+use crate::{min_cost, warm_client};
 
 const PREFIX: &str = "/go-core/config/app/";
 
@@ -17,10 +17,10 @@ fn leaves(count: usize, value: i64) -> Document {
 #[tokio::test]
 async fn a_load_is_at_most_one_request_for_a_thousand_leaves_and_no_proposal() {
     let server = Server::plain().await;
-    let source = warm(&server).await.config_source("app").expect("source");
+    let source = warm_client(&server).await.config_source("app").expect("source");
     for (size, requests) in [(1000, 1), (3000, 2), (3001, 3)] {
         source.save(&leaves(size, 1)).await.expect("save");
-        let cost = least(&server, async || drop(source.load().await.expect("load")));
+        let cost = min_cost(&server, async || drop(source.load().await.expect("load")));
         assert_eq!(cost.await, (requests, 0), "{size} leaves");
     }
 }
@@ -28,20 +28,20 @@ async fn a_load_is_at_most_one_request_for_a_thousand_leaves_and_no_proposal() {
 #[tokio::test]
 async fn a_save_is_one_request_and_a_second_only_after_somebody_else_has_written() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let source = client.config_source("app").expect("source");
     let mut values = 1..;
     for size in [5, 200] {
-        let cost = least(&server, async || {
+        let cost = min_cost(&server, async || {
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
         assert_eq!(cost.await, (1, 1), "{size} leaves");
-        let cost = least(&server, async || {
+        let cost = min_cost(&server, async || {
             let source = client.config_source("app").expect("one that knows nothing");
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
         assert_eq!(cost.await, (1, 1), "{size} leaves, from a new source");
-        let cost = least(&server, async || {
+        let cost = min_cost(&server, async || {
             client.kv().put(format!("{PREFIX}leaf00000"), "0").await.expect("put");
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
@@ -52,12 +52,12 @@ async fn a_save_is_one_request_and_a_second_only_after_somebody_else_has_written
 #[tokio::test]
 async fn a_conditional_save_is_one_request_and_a_read_when_the_source_does_not_know_the_revision() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let source = client.config_source("app").expect("source");
     let mut revision = source.save(&leaves(5, 0)).await.expect("save");
-    let cost = least(&server, async || revision = source.save_if(&leaves(5, 1), revision).await.expect("save"));
+    let cost = min_cost(&server, async || revision = source.save_if(&leaves(5, 1), revision).await.expect("save"));
     assert_eq!(cost.await, (1, 1));
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let source = client.config_source("app").expect("one that knows nothing");
         revision = source.save_if(&leaves(5, 2), revision).await.expect("save");
     });
@@ -67,13 +67,13 @@ async fn a_conditional_save_is_one_request_and_a_read_when_the_source_does_not_k
 #[tokio::test]
 async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_read() {
     let server = Server::plain().await;
-    let (client, other) = (warm(&server).await, warm(&server).await);
+    let (client, other) = (warm_client(&server).await, warm_client(&server).await);
     let writer = other.config_source("app").expect("source");
     writer.save(&leaves(100, 0)).await.expect("save");
     let source = client.config_source("app").expect("source");
     let mut watches = Vec::new();
     let watchers = server.metrics().await.watchers();
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let mut watch = source.watch().expect("watch");
         watch.next().await.expect("the present document");
         watches.push(watch);
@@ -85,7 +85,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     eventually(Duration::from_secs(5), "one watch is left", one).await;
 
     let mut values = 1..;
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         for _ in 0..10 {
             writer.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
             watch.next().await.expect("a change");
@@ -94,7 +94,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     assert_eq!(cost.await, (10, 10), "the saves alone");
 
     // The source also knows what its watch has seen.
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         source.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
         watch.next().await.expect("a change");
         writer.save(&leaves(100, values.next().expect("endless"))).await.expect("save");
@@ -102,7 +102,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     });
     assert_eq!(cost.await, (3, 3), "only the other source has to send its save twice");
 
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         source.save(&leaves(1, 1)).await.expect("save");
         watch.next().await.expect("a change");
         client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
@@ -114,7 +114,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
 #[tokio::test]
 async fn a_recording_save_is_one_request_when_the_source_knows_what_is_stored() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let options = HistoryOptions::default().max_versions(20);
     let open = || client.config_source("app").expect("source").with_history(options).expect("history");
     let (source, mut values) = (open(), 1..);
@@ -122,18 +122,18 @@ async fn a_recording_save_is_one_request_when_the_source_knows_what_is_stored() 
     for _ in 0..20 {
         source.save(&document()).await.expect("save");
     }
-    let cost = least(&server, async || _ = source.save(&document()).await.expect("save"));
+    let cost = min_cost(&server, async || _ = source.save(&document()).await.expect("save"));
     assert_eq!(cost.await, (1, 1), "also if it prunes");
-    let cost = least(&server, async || _ = open().save(&document()).await.expect("save"));
+    let cost = min_cost(&server, async || _ = open().save(&document()).await.expect("save"));
     assert_eq!(cost.await, (3, 1), "a new source reads the document and the entries first");
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let revision = source.load().await.expect("load").revision();
         source.save_if(&document(), revision).await.expect("save");
     });
     assert_eq!(cost.await, (3, 1), "so does a load");
     let version = source.history().await.expect("history").last().expect("a version").version;
-    assert_eq!(least(&server, async || drop(source.history().await.expect("history"))).await, (1, 0));
-    assert_eq!(least(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));
-    assert_eq!(least(&server, async || _ = source.rollback(version).await.expect("rollback")).await, (4, 1));
-    assert_eq!(least(&server, async || source.forget_history().await.expect("forget")).await, (1, 1));
+    assert_eq!(min_cost(&server, async || drop(source.history().await.expect("history"))).await, (1, 0));
+    assert_eq!(min_cost(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));
+    assert_eq!(min_cost(&server, async || _ = source.rollback(version).await.expect("rollback")).await, (4, 1));
+    assert_eq!(min_cost(&server, async || source.forget_history().await.expect("forget")).await, (1, 1));
 }

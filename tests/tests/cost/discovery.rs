@@ -4,35 +4,35 @@ use std::time::Duration;
 
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Meter, least, warm};
+use crate::{Meter, min_cost, warm_client};
 
 #[tokio::test]
 async fn discover_and_services_cost_one_request_and_no_proposal() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     for n in 0..10 {
         let value = format!(r#"{{"id":"{n}","name":"a","address":"h:{n}"}}"#);
         client.kv().put(client.key(["services", "a", &n.to_string()]), value).await.expect("put");
     }
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         for _ in 0..10 {
             assert_eq!(client.discover("a").await.expect("discover").instances.len(), 10);
         }
     });
     assert_eq!(cost.await, (10, 0));
-    let cost = least(&server, async || assert_eq!(client.services().await.expect("services"), ["a"]));
+    let cost = min_cost(&server, async || assert_eq!(client.services().await.expect("services"), ["a"]));
     assert_eq!(cost.await, (1, 0));
 }
 
 #[tokio::test]
 async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_request() {
     let server = Server::plain().await;
-    let (client, other) = (warm(&server).await, warm(&server).await);
+    let (client, other) = (warm_client(&server).await, warm_client(&server).await);
     let value = |n: usize| format!(r#"{{"id":"1","name":"a","address":"h:{n}"}}"#);
     other.kv().put("/go-core/services/a/1", value(0)).await.expect("put");
     let before = server.metrics().await.watchers();
     let mut started = Vec::new();
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
         watch.next().await.expect("what is there");
         view.wait_synced(1).await.expect("synced");

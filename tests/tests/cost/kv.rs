@@ -9,14 +9,14 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 use tokio::task::JoinSet;
 
-use crate::least;
+use crate::min_cost;
 
 const TIMES: u64 = 10;
 
 /// Checks that each call costs one request of `method`, no other requests, and `proposals` proposals. The lowest of
 /// three measurements counts.
 async fn costs<T>(server: &Server, what: &str, method: &str, proposals: u64, call: impl AsyncFn() -> Result<T>) {
-    let mut costs_measured = Vec::new();
+    let mut measurements = Vec::new();
     for _ in 0..3 {
         let before = server.metrics().await;
         for _ in 0..TIMES {
@@ -26,9 +26,9 @@ async fn costs<T>(server: &Server, what: &str, method: &str, proposals: u64, cal
         let mut requests = spent.requests();
         // After connecting, the client reads the server's version in the background.
         requests.remove("Status");
-        costs_measured.push((requests.values().sum::<u64>(), requests, spent.proposals()));
+        measurements.push((requests.values().sum::<u64>(), requests, spent.proposals()));
     }
-    let (_, requests, proposed) = costs_measured.into_iter().min().expect("three");
+    let (_, requests, proposed) = measurements.into_iter().min().expect("three");
     assert_eq!(requests, BTreeMap::from([(method.to_owned(), TIMES)]), "{what}: requests");
     assert_eq!(proposed, proposals * TIMES, "{what}: proposals");
 }
@@ -81,7 +81,7 @@ async fn each_page_is_one_request_and_no_proposal() {
     for n in 0..7 {
         kv.put(format!("/p/{n}"), "v").await.expect("put");
     }
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let mut next = Some(Range::prefix("/p/").limit(3));
         while let Some(range) = next {
             next = range.next_page(&kv.list(range.clone()).await.expect("list")).expect("a page");
@@ -116,7 +116,7 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
 async fn concurrent_gets_are_one_request_for_32_and_no_proposal() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let gets: JoinSet<_> = (0..1 + 2 * 32)
             .map(|number| {
                 let kv = client.kv();

@@ -40,19 +40,20 @@ impl Meter {
 
 /// Of three measurements, the fewest requests and the median of the proposals. Noise only adds requests.
 /// For example, a slow response causes a health probe.
-async fn least(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
-    let mut costs_measured = Vec::new();
+async fn min_cost(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
+    let mut measurements = Vec::new();
     for _ in 0..3 {
         let cost = Meter::open(server).await;
         what().await;
-        costs_measured.push(cost.close(server).await);
+        measurements.push(cost.close(server).await);
     }
     // The server may count a proposal after it has answered, and so in the next measurement.
-    costs_measured.sort_unstable_by_key(|(_, proposals)| *proposals);
-    (costs_measured.iter().map(|(requests, _)| *requests).min().expect("three"), costs_measured[1].1)
+    measurements.sort_unstable_by_key(|(_, proposals)| *proposals);
+    (measurements.iter().map(|(requests, _)| *requests).min().expect("three"), measurements[1].1)
 }
 
-async fn warm(server: &Server) -> Client {
+/// A client whose session and watch stream are already open ("warm"), so that they add nothing to the costs.
+async fn warm_client(server: &Server) -> Client {
     let client = client_of(server).await;
     let lock = client.lock("warm", TTL).await.expect("lock");
     // Hold the lock until its key is watched. From then on, the watch stream is open.
@@ -65,8 +66,8 @@ async fn warm(server: &Server) -> Client {
 #[tokio::test]
 async fn a_warm_lock_and_unlock_cost_two_requests_and_two_proposals() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
-    let cost = least(&server, async || {
+    let client = warm_client(&server).await;
+    let cost = min_cost(&server, async || {
         for _ in 0..10 {
             client.lock("k", TTL).await.expect("lock").unlock().await.expect("unlock");
         }
@@ -77,9 +78,9 @@ async fn a_warm_lock_and_unlock_cost_two_requests_and_two_proposals() {
 #[tokio::test]
 async fn a_new_session_costs_two_requests_and_two_proposals_besides() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let mut ttls = (1..).map(|n| TTL + Duration::from_secs(n));
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let ttl = ttls.next().expect("endless");
         client.lock("k", ttl).await.expect("lock").unlock().await.expect("unlock");
     });
@@ -99,7 +100,7 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     eventually(Duration::from_secs(5), "it is renewed", async || (renewals().await > 0).then_some(())).await;
     let mut least_messages = u64::MAX;
     // A fixed sleep, because nothing except renewals may happen.
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let before = renewals().await;
         tokio::time::sleep(TTL / 3 * THIRDS as u32).await;
         least_messages = least_messages.min(renewals().await - before);
@@ -113,9 +114,9 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
 #[tokio::test]
 async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free_one_two_and_one() {
     let server = Server::plain().await;
-    let (client, other) = (warm(&server).await, warm(&server).await);
+    let (client, other) = (warm_client(&server).await, warm_client(&server).await);
     let held = client.lock("k", TTL).await.expect("lock");
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         for _ in 0..10 {
             assert!(other.try_lock("k", TTL).await.expect("try").is_none());
         }
@@ -125,7 +126,7 @@ async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free
 
     let mut names = (0..).map(|n| format!("free{n}"));
     let mut taken = Vec::new();
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let name = names.next().expect("endless");
         taken.push(other.try_lock(&name, TTL).await.expect("try").expect("free"));
     });
@@ -136,7 +137,7 @@ async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free
 async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_many_wait() {
     const WAITERS: u64 = 8;
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let held = client.lock("k", TTL).await.expect("lock");
     let (turn, mut turns) = tokio::sync::mpsc::channel(16);
     for n in 0..WAITERS {
@@ -148,11 +149,11 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
         eventually(Duration::from_secs(5), "the waiter watches", watching).await;
     }
     // A fixed sleep, because nothing may happen.
-    let cost = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    let cost = min_cost(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
     assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
     let mut owner = held;
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         owner.unlock().await.expect("unlock");
         owner = turns.recv().await.expect("one is woken").expect("lock");
         assert!(owner.is_held() && turns.is_empty());
@@ -163,8 +164,8 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
 #[tokio::test]
 async fn a_warm_campaign_and_resign_cost_two_requests_and_two_proposals_and_a_proclamation_one_and_one() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
-    let cost = least(&server, async || {
+    let client = warm_client(&server).await;
+    let cost = min_cost(&server, async || {
         for n in 0..10 {
             let leadership = client.campaign("k", &n.to_string(), TTL).await.expect("campaign");
             leadership.resign().await.expect("resign");
@@ -172,13 +173,13 @@ async fn a_warm_campaign_and_resign_cost_two_requests_and_two_proposals_and_a_pr
     });
     assert_eq!(cost.await, (20, 20));
     let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         for n in 0..10 {
             leadership.proclaim(&n.to_string()).await.expect("proclaim");
         }
     });
     assert_eq!(cost.await, (10, 10));
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         for _ in 0..10 {
             assert!(client.leader("k").await.expect("leader").is_some());
             assert!(client.leader("nobody").await.expect("leader").is_none());
@@ -190,10 +191,10 @@ async fn a_warm_campaign_and_resign_cost_two_requests_and_two_proposals_and_a_pr
 #[tokio::test]
 async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() {
     let server = Server::plain().await;
-    let (client, other) = (warm(&server).await, warm(&server).await);
+    let (client, other) = (warm_client(&server).await, warm_client(&server).await);
     let watchers = server.metrics().await.watchers();
     let mut observations = Vec::new();
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let mut observation = client.observe("k").expect("observe");
         assert_eq!(observation.next().await.expect("next"), None);
         observations.push(observation);
@@ -223,7 +224,7 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
 async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_wakes_one() {
     const CANDIDATES: u64 = 100;
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let mut leader = client.campaign("k", "leader", TTL).await.expect("campaign");
     let mut candidacy = client.candidacy("k", "next", TTL).expect("candidacy");
     while candidacy.changed().await.expect("a state") != (CandidacyState::Waiting { place: Some(1) }) {}
@@ -236,7 +237,7 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
     eventually(Duration::from_secs(20), "all wait", watching).await;
     // A fixed sleep, because nothing may happen.
-    let cost = least(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    let cost = min_cost(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
     assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
     let cost = Meter::open(&server).await;
@@ -247,7 +248,7 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     assert_eq!(cost.close(&server).await, (2, 1), "the delete, and one read by one candidate");
     candidacy.resign().await.expect("resign");
     leader = turns.recv().await.expect("one is woken").expect("leads");
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         leader.resign().await.expect("resign");
         leader = turns.recv().await.expect("one is woken").expect("leads");
         assert!(leader.is_leader() && turns.is_empty());

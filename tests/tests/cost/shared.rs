@@ -6,20 +6,20 @@ use gocore_etcd_core::{LockOptions, OnceOptions};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Meter, TTL, least, warm};
+use crate::{Meter, TTL, min_cost, warm_client};
 
 #[tokio::test]
 async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     for options in [LockOptions::new().shared(true), LockOptions::new().limit(3)] {
         let _other = client.lock_with("k", TTL, options).await.expect("lock");
-        let cost = least(&server, async || {
+        let cost = min_cost(&server, async || {
             client.lock_with("k", TTL, options).await.expect("lock").unlock().await.expect("unlock");
         });
         assert_eq!(cost.await, (2, 2), "{options:?}");
     }
-    assert_eq!(least(&server, async || drop(client.contenders("nobody").await.expect("list"))).await, (2, 0));
+    assert_eq!(min_cost(&server, async || drop(client.contenders("nobody").await.expect("list"))).await, (2, 0));
 }
 
 #[tokio::test]
@@ -27,7 +27,7 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     const LIMIT: u32 = 3;
     const WAITERS: u64 = 40;
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let (turn, mut turns) = tokio::sync::mpsc::channel(64);
     for _ in 0..u64::from(LIMIT) + WAITERS {
         let (client, turn) = (client.clone(), turn.clone());
@@ -50,7 +50,7 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     // waiting reads twice.
     for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
         eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
-        let cost = least(&server, async || {
+        let cost = min_cost(&server, async || {
             holders.remove(leaves).unlock().await.expect("unlock");
             holders.push(turns.recv().await.expect("the next").expect("lock"));
             eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
@@ -63,16 +63,16 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
 #[tokio::test]
 async fn a_run_costs_six_requests_and_four_proposals_and_a_started_period_one_read() {
     let server = Server::plain().await;
-    let client = warm(&server).await;
+    let client = warm_client(&server).await;
     let mut dues = (1..).map(|second| OnceOptions::due(UNIX_EPOCH + Duration::from_secs(second)));
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         let run = client.once_with("job", dues.next().expect("endless")).await.expect("once");
         run.expect("a new period").finish().await.expect("finish");
     });
     assert_eq!(cost.await, (6, 4));
-    let cost = least(&server, async || {
+    let cost = min_cost(&server, async || {
         assert!(client.once_with("job", OnceOptions::due(UNIX_EPOCH)).await.expect("once").is_none());
     });
     assert_eq!(cost.await, (1, 0));
-    assert_eq!(least(&server, async || drop(client.jobs().await.expect("jobs"))).await, (1, 0));
+    assert_eq!(min_cost(&server, async || drop(client.jobs().await.expect("jobs"))).await, (1, 0));
 }

@@ -53,12 +53,12 @@ pub(crate) async fn next(watch: &mut ServiceWatch) -> ServiceEvent {
 
 /// A consumer that applies events, and checks that each one fits the instances that it knows.
 #[derive(Default)]
-pub(crate) struct Known {
+pub(crate) struct KnownInstances {
     pub(crate) instances: BTreeMap<String, Descriptor>,
     revision: i64,
 }
 
-impl Known {
+impl KnownInstances {
     pub(crate) fn apply(&mut self, event: ServiceEvent) {
         let ServiceEvent { kind, info, previous, revision } = event;
         assert!(revision >= self.revision, "{revision} after {}", self.revision);

@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{Churn, Known, WAIT_TIMEOUT, client, client_of, delete, instance, next, put, put_raw};
+use crate::fixtures::{Churn, KnownInstances, WAIT_TIMEOUT, client, client_of, delete, instance, next, put, put_raw};
 
 #[tokio::test]
 async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_names() {
@@ -47,7 +47,7 @@ async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connectio
     let churn = Churn::begin(&other);
     let (mut watch, view) = (ours.watch_service("a").expect("watch"), ours.service_view("a").expect("view"));
     timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("synced").expect("open");
-    let mut known = Known::default();
+    let mut known = KnownInstances::default();
     for fault in ["lost connections", "restart", "compaction"] {
         for _ in 0..50 {
             known.apply(next(&mut watch).await);

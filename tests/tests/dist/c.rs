@@ -8,45 +8,45 @@ use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
 use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 
-use crate::{User, files, release, succeeded, uses};
+use crate::{UserMachine, files, release, run_checked, example_source};
 
 /// The first program in C++ of README.md: a lock, a service and a configuration.
-fn readme(user: &User) -> PathBuf {
+fn readme(user: &UserMachine) -> PathBuf {
     let program = &documents::blocks_of("README.md", "cpp")[0].code;
-    let source = user.place("readme.cpp");
+    let source = user.path("readme.cpp");
     fs::write(&source, program.replace("127.0.0.1:2379", &user.server.endpoint())).expect("written");
     source
 }
 
 /// Compiles the program in C with the flags from pkg-config, which finds the library in this directory.
-fn by_pkg_config(user: &User, libraries: &Path) -> PathBuf {
+fn build_with_pkg_config(user: &UserMachine, libraries: &Path) -> PathBuf {
     let mut flags = user.command("pkg-config");
     flags.args(["--cflags", "--libs", "gocore_etcd"]).env("PKG_CONFIG_PATH", libraries.join("pkgconfig"));
-    let flags = String::from_utf8(succeeded(&mut flags).stdout).expect("text");
-    let program = user.place("by-pkg-config");
+    let flags = String::from_utf8(run_checked(&mut flags).stdout).expect("text");
+    let program = user.path("by-pkg-config");
     let mut cc = user.command("cc");
-    cc.arg(uses()).args(flags.split_whitespace()).arg("-o").arg(&program);
-    succeeded(cc.arg(format!("-Wl,-rpath,{}", libraries.display())));
+    cc.arg(example_source()).args(flags.split_whitespace()).arg("-o").arg(&program);
+    run_checked(cc.arg(format!("-Wl,-rpath,{}", libraries.display())));
     program
 }
 
 /// Builds a CMake project that imports the library with the commands in `how`. Returns its C program and its C++
 /// program.
-fn by_cmake(user: &User, name: &str, how: &str, prefix: &Path) -> [PathBuf; 2] {
-    let project = user.place(name);
+fn build_with_cmake(user: &UserMachine, name: &str, how: &str, prefix: &Path) -> [PathBuf; 2] {
+    let project = user.path(name);
     fs::create_dir(&project).expect("a directory");
     let text = format!(
         "cmake_minimum_required(VERSION 3.16)\nproject(uses C CXX)\nset(CMAKE_CXX_STANDARD 17)\n{how}\n\
          add_executable(c {})\ntarget_link_libraries(c PRIVATE gocore_etcd::static)\n\
          add_executable(cpp {})\ntarget_link_libraries(cpp PRIVATE gocore_etcd::gocore_etcd)\n",
-        uses().display(),
+        example_source().display(),
         readme(user).display()
     );
     fs::write(project.join("CMakeLists.txt"), text).expect("written");
     let mut configure = user.command("cmake");
     configure.arg("-S").arg(&project).arg("-B").arg(project.join("build"));
-    succeeded(configure.arg(format!("-DCMAKE_PREFIX_PATH={}", prefix.display())));
-    succeeded(user.command("cmake").arg("--build").arg(project.join("build")));
+    run_checked(configure.arg(format!("-DCMAKE_PREFIX_PATH={}", prefix.display())));
+    run_checked(user.command("cmake").arg("--build").arg(project.join("build")));
     ["c", "cpp"].map(|program| project.join("build").join(program))
 }
 
@@ -55,19 +55,19 @@ async fn the_archive_works_for_c_and_cpp_in_any_directory() {
     if is_left_to_ci("the C library from its archive") {
         return;
     }
-    let user = User::new().await;
+    let user = UserMachine::new().await;
     let endpoint = user.server.endpoint();
-    let tree = user.unpacked(Platform::of_machine(), "anywhere");
-    user.runs(user.command(by_pkg_config(&user, &tree.join("lib"))).arg(&endpoint)).await;
+    let tree = user.unpack(Platform::of_machine(), "anywhere");
+    user.run_example(user.command(build_with_pkg_config(&user, &tree.join("lib"))).arg(&endpoint)).await;
 
-    let manual = user.place("by-hand");
+    let manual = user.path("by-hand");
     let mut cc = user.command("cc");
-    cc.arg(uses()).arg("-I").arg(tree.join("include")).arg(tree.join("lib/libgocore_etcd.a"));
-    succeeded(cc.args(["-pthread", "-ldl", "-lm", "-o"]).arg(&manual));
-    user.runs(user.command(manual).arg(&endpoint)).await;
+    cc.arg(example_source()).arg("-I").arg(tree.join("include")).arg(tree.join("lib/libgocore_etcd.a"));
+    run_checked(cc.args(["-pthread", "-ldl", "-lm", "-o"]).arg(&manual));
+    user.run_example(user.command(manual).arg(&endpoint)).await;
 
-    for program in by_cmake(&user, "found", "find_package(gocore_etcd REQUIRED)", &tree) {
-        user.runs(user.command(program).arg(&endpoint)).await;
+    for program in build_with_cmake(&user, "found", "find_package(gocore_etcd REQUIRED)", &tree) {
+        user.run_example(user.command(program).arg(&endpoint)).await;
     }
 }
 
@@ -76,7 +76,7 @@ async fn fetch_content_of_cmake_takes_the_archive() {
     if is_omitted("the C library with FetchContent") {
         return;
     }
-    let user = User::new().await;
+    let user = UserMachine::new().await;
     let archive = release().join(format!("{}.tar.gz", dist::name(Platform::of_machine())));
     let sums = fs::read_to_string(release().join(dist::SUMS)).expect("the checksums");
     let name = archive.file_name().expect("a name").to_string_lossy();
@@ -86,8 +86,8 @@ async fn fetch_content_of_cmake_takes_the_archive() {
          FetchContent_MakeAvailable(gocore_etcd)",
         archive.display()
     );
-    for program in by_cmake(&user, "fetched", &fetch, Path::new("/nowhere")) {
-        user.runs(user.command(program).arg(user.server.endpoint())).await;
+    for program in build_with_cmake(&user, "fetched", &fetch, Path::new("/nowhere")) {
+        user.run_example(user.command(program).arg(user.server.endpoint())).await;
     }
 }
 
@@ -96,31 +96,31 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
     if is_left_to_ci("the C library from its .deb") {
         return;
     }
-    let user = User::new().await;
-    let root = user.place("root");
+    let user = UserMachine::new().await;
+    let root = user.path("root");
     let mut packages = files(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     let names: Vec<_> = packages.iter().map(|package| package.file_name().expect("a name").to_string_lossy()).collect();
     assert!(names[0].starts_with("libgocore-etcd-dev_") && names[1].starts_with("libgocore-etcd0_"), "{names:?}");
     for package in &packages {
-        succeeded(user.command("dpkg").arg("-x").arg(package).arg(&root));
+        run_checked(user.command("dpkg").arg("-x").arg(package).arg(&root));
     }
     let field = |package: &Path, name: &str| {
-        let output = succeeded(user.command("dpkg-deb").arg("--field").arg(package).arg(name));
+        let output = run_checked(user.command("dpkg-deb").arg("--field").arg(package).arg(name));
         String::from_utf8(output.stdout).expect("text").trim().to_owned()
     };
     assert_eq!(field(&packages[0], "Depends"), format!("libgocore-etcd0 (= {})", dist::VERSION));
     assert_eq!(field(&packages[1], "Depends"), "libc6 (>= 2.28)");
-    let shlibs = succeeded(user.command("dpkg-deb").arg("--info").arg(&packages[1]).arg("shlibs")).stdout;
+    let shlibs = run_checked(user.command("dpkg-deb").arg("--info").arg(&packages[1]).arg("shlibs")).stdout;
     assert_eq!(String::from_utf8_lossy(&shlibs), format!("libgocore_etcd 0 libgocore-etcd0 (>= {})\n", dist::VERSION));
 
     let libraries = format!("lib/{}-linux-gnu", Platform::of_machine().architecture());
     let shared = root.join("usr").join(&libraries).join("libgocore_etcd.so");
-    let notes = succeeded(user.command("readelf").arg("--notes").arg(shared)).stdout;
+    let notes = run_checked(user.command("readelf").arg("--notes").arg(shared)).stdout;
     assert!(String::from_utf8_lossy(&notes).contains("NT_GNU_BUILD_ID"));
     // As on Debian itself, CMake finds the package through this link.
     std::os::unix::fs::symlink("usr/lib", root.join("lib")).expect("a link");
-    serves_below(&user, &root, &libraries).await;
+    build_and_run_below(&user, &root, &libraries).await;
 }
 
 #[tokio::test]
@@ -128,24 +128,24 @@ async fn the_packages_of_fedora_work_in_a_root_of_their_own() {
     if is_omitted("the C library from its .rpm") {
         return;
     }
-    let user = User::new().await;
+    let user = UserMachine::new().await;
     let mut packages = files(&format!(".{}.rpm", Platform::of_machine().architecture()));
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     assert_eq!(packages.len(), 2, "{packages:?}");
     for package in packages {
         // CMake unpacks them too, and is installed already.
-        succeeded(user.command("cmake").args(["-E", "tar", "xf"]).arg(package));
+        run_checked(user.command("cmake").args(["-E", "tar", "xf"]).arg(package));
     }
-    serves_below(&user, &user.place("usr"), "lib64").await;
+    build_and_run_below(&user, &user.path("usr"), "lib64").await;
 }
 
 /// Builds programs with the library that was unpacked below this prefix, and runs them.
-async fn serves_below(user: &User, prefix: &Path, libraries: &str) {
+async fn build_and_run_below(user: &UserMachine, prefix: &Path, libraries: &str) {
     let endpoint = user.server.endpoint();
-    user.runs(user.command(by_pkg_config(user, &prefix.join(libraries))).arg(&endpoint)).await;
+    user.run_example(user.command(build_with_pkg_config(user, &prefix.join(libraries))).arg(&endpoint)).await;
     // Fedora's CMake has this setting by default, and Debian's does not.
     let find = "set_property(GLOBAL PROPERTY FIND_LIBRARY_USE_LIB64_PATHS ON)\nfind_package(gocore_etcd REQUIRED)";
-    for program in by_cmake(user, "found", find, prefix) {
-        user.runs(user.command(program).arg(&endpoint)).await;
+    for program in build_with_cmake(user, "found", find, prefix) {
+        user.run_example(user.command(program).arg(&endpoint)).await;
     }
 }

@@ -9,15 +9,15 @@ use gocore_etcd_release::zig::Zig;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{debian, skip_unsupported};
 
-use crate::{User, release, succeeded, uses};
+use crate::{UserMachine, release, run_checked, example_source};
 
 /// Unpacks the archive of a platform, and compiles the program in C for it, with these arguments.
-fn compiled(user: &User, platform: Platform, args: &[&str]) -> (PathBuf, PathBuf) {
-    let (tree, program) = (user.unpacked(platform, "release"), user.place("program"));
+fn compile_for(user: &UserMachine, platform: Platform, args: &[&str]) -> (PathBuf, PathBuf) {
+    let (tree, program) = (user.unpack(platform, "release"), user.path("program"));
     let zig = Zig::get().expect("a compiler").cc(platform);
     let mut cc = user.command(zig.get_program());
-    cc.args(zig.get_args()).arg(uses()).arg("-I").arg(tree.join("include")).arg("-L").arg(tree.join("lib")).args(args);
-    succeeded(cc.arg("-o").arg(&program));
+    cc.args(zig.get_args()).arg(example_source()).arg("-I").arg(tree.join("include")).arg("-L").arg(tree.join("lib")).args(args);
+    run_checked(cc.arg("-o").arg(&program));
     (tree.join("lib"), program)
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn emulator() -> PathBuf {
 
 /// Whether this machine can run the packages of this platform, and has them. If not, this reports it. The quick
 /// packages that the tests build are not for Arm.
-pub(crate) fn has(platform: Platform, what: &str) -> bool {
+pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
     if env::consts::ARCH != "x86_64" {
         skip_unsupported(what, "this machine is not x86-64");
         return false;
@@ -47,36 +47,36 @@ pub(crate) fn has(platform: Platform, what: &str) -> bool {
 
 #[tokio::test]
 async fn a_program_in_c_runs_with_the_loader_of_musl() {
-    if is_omitted("the C library with musl") || !has(Platform::X86_64Musl, "the C library with musl") {
+    if is_omitted("the C library with musl") || !can_run(Platform::X86_64Musl, "the C library with musl") {
         return;
     }
-    let user = User::new().await;
-    let (libraries, program) = compiled(&user, Platform::X86_64Musl, &["-l:libgocore_etcd.so"]);
+    let user = UserMachine::new().await;
+    let (libraries, program) = compile_for(&user, Platform::X86_64Musl, &["-l:libgocore_etcd.so"]);
     let loader = unpacked("musl", "./lib/x86_64-linux-musl/libc.so").join("lib/x86_64-linux-musl/libc.so");
     let mut run = user.command(loader);
     run.arg("--library-path").arg(libraries).arg(program).arg(user.server.endpoint());
-    user.runs(&mut run).await;
+    user.run_example(&mut run).await;
 }
 
 #[tokio::test]
 async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
-    if is_omitted("the static C library with musl") || !has(Platform::X86_64Musl, "the static C library with musl") {
+    if is_omitted("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl") {
         return;
     }
-    let user = User::new().await;
-    let (_, program) = compiled(&user, Platform::X86_64Musl, &["-static", "-l:libgocore_etcd.a", "-lunwind"]);
-    user.runs(user.command(program).arg(user.server.endpoint())).await;
+    let user = UserMachine::new().await;
+    let (_, program) = compile_for(&user, Platform::X86_64Musl, &["-static", "-l:libgocore_etcd.a", "-lunwind"]);
+    user.run_example(user.command(program).arg(user.server.endpoint())).await;
 }
 
 #[tokio::test]
 async fn a_program_in_c_runs_on_arm() {
-    if is_omitted("the C library on Arm") || !has(Platform::Aarch64, "the C library on Arm") {
+    if is_omitted("the C library on Arm") || !can_run(Platform::Aarch64, "the C library on Arm") {
         return;
     }
-    let user = User::new().await;
-    let (libraries, program) = compiled(&user, Platform::Aarch64, &["-l:libgocore_etcd.so"]);
+    let user = UserMachine::new().await;
+    let (libraries, program) = compile_for(&user, Platform::Aarch64, &["-l:libgocore_etcd.so"]);
     let system = unpacked("libc6-arm64-cross", "./usr/aarch64-linux-gnu").join("usr/aarch64-linux-gnu");
     let mut run = user.command(emulator());
     run.arg("-L").arg(system).args(["-E", &format!("LD_LIBRARY_PATH={}", libraries.display())]);
-    user.runs(run.arg(program).arg(user.server.endpoint())).await;
+    user.run_example(run.arg(program).arg(user.server.endpoint())).await;
 }

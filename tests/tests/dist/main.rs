@@ -51,12 +51,12 @@ fn files(ending: &str) -> Vec<PathBuf> {
 }
 
 /// A user's machine: an empty directory, no Rust, and an etcd.
-struct User {
+struct UserMachine {
     dir: TempDir,
     server: Server,
 }
 
-impl User {
+impl UserMachine {
     async fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         fs::create_dir(dir.path().join("bin")).expect("a directory");
@@ -69,32 +69,32 @@ impl User {
         Self { dir, server: Server::plain().await }
     }
 
-    fn place(&self, name: &str) -> PathBuf {
+    fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
 
     /// Unpacks the archive of a platform into a new directory, and returns the installation in it.
-    fn unpacked(&self, platform: Platform, place: &str) -> PathBuf {
+    fn unpack(&self, platform: Platform, place: &str) -> PathBuf {
         let name = dist::name(platform);
-        fs::create_dir_all(self.place(place)).expect("a directory");
+        fs::create_dir_all(self.path(place)).expect("a directory");
         let archive = release().join(format!("{name}.tar.gz"));
-        succeeded(self.command("tar").arg("xf").arg(archive).arg("-C").arg(self.place(place)));
-        self.place(place).join(name)
+        run_checked(self.command("tar").arg("xf").arg(archive).arg("-C").arg(self.path(place)));
+        self.path(place).join(name)
     }
 
     /// A command in the user's directory.
     fn command(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
         let mut command = Command::new(program);
         let path = env::var_os("PATH").unwrap_or_default();
-        let path = env::join_paths([self.place("bin")].into_iter().chain(env::split_paths(&path))).expect("a path");
+        let path = env::join_paths([self.path("bin")].into_iter().chain(env::split_paths(&path))).expect("a path");
         command.current_dir(self.dir.path()).env("PATH", path).env_remove("PYTHONPATH").env_remove("PYTHONHOME");
         command
     }
 
     /// Runs a program that uses a lock, a service and a configuration, and removes what it has written.
-    async fn runs(&self, program: &mut Command) {
+    async fn run_example(&self, program: &mut Command) {
         let client = self.server.client().await;
-        let output = succeeded(program);
+        let output = run_checked(program);
         println!("{program:?}: {}", String::from_utf8_lossy(&output.stdout));
         let left = etcd_client::DeleteOptions::new().with_prefix();
         let deleted = client.kv_client().delete("/", Some(left)).await.expect("deleted").deleted();
@@ -103,7 +103,7 @@ impl User {
 }
 
 /// Runs a command to its end. Its output is shown if it fails.
-fn succeeded(command: &mut Command) -> Output {
+fn run_checked(command: &mut Command) -> Output {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command:?}: {}\n{out}\n{err}", output.status);
@@ -111,6 +111,6 @@ fn succeeded(command: &mut Command) -> Output {
 }
 
 /// The source of a program in C that uses a lock, a service and a configuration.
-fn uses() -> PathBuf {
+fn example_source() -> PathBuf {
     root().join("tests/tests/dist/uses.c")
 }

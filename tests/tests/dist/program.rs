@@ -6,22 +6,22 @@ use std::process::Command;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::is_omitted;
 
-use crate::elsewhere::{emulator, has};
-use crate::{User, files, succeeded};
+use crate::elsewhere::{emulator, can_run};
+use crate::{UserMachine, files, run_checked};
 
 /// Runs a command with a lock. `start` is the program, with an emulator before it if it needs one.
-fn holds_a_lock(user: &User, mut start: Command) {
+fn holds_a_lock(user: &UserMachine, mut start: Command) {
     start.args(["--endpoints", &user.server.endpoint(), "lock", "jobs/cleanup", "--", "echo", "locked"]);
-    assert_eq!(succeeded(&mut start).stdout, b"locked\n");
+    assert_eq!(run_checked(&mut start).stdout, b"locked\n");
 }
 
 /// bash finds the completion for the program, which must be on its PATH.
-fn bash_completes(user: &User, prefix: &Path) {
+fn bash_completes(user: &UserMachine, prefix: &Path) {
     let script = prefix.join("share/bash-completion/completions/gocore-etcd");
     let ask = "PATH=$1:$PATH; . \"$2\"; COMP_WORDS=(gocore-etcd serv) COMP_CWORD=1; \
                _gocore__etcd gocore-etcd serv gocore-etcd; echo \"${COMPREPLY[@]}\"";
     let mut bash = user.command("bash");
-    let output = succeeded(bash.args(["-c", ask, "bash"]).arg(prefix.join("bin")).arg(script));
+    let output = run_checked(bash.args(["-c", ask, "bash"]).arg(prefix.join("bin")).arg(script));
     assert_eq!(output.stdout, b"services\n", "{output:?}");
 }
 
@@ -30,12 +30,12 @@ async fn the_program_in_every_archive_runs() {
     if is_omitted("the command line program from the archives") {
         return;
     }
-    let user = User::new().await;
+    let user = UserMachine::new().await;
     for platform in Platform::ALL {
-        if !has(platform, &format!("the command line program for {}", platform.name())) {
+        if !can_run(platform, &format!("the command line program for {}", platform.name())) {
             continue;
         }
-        let tree = user.unpacked(platform, "programs");
+        let tree = user.unpack(platform, "programs");
         let program = tree.join("bin/gocore-etcd");
         if platform.architecture() == "x86_64" {
             holds_a_lock(&user, user.command(program));
@@ -43,7 +43,7 @@ async fn the_program_in_every_archive_runs() {
         } else {
             // The emulator lacks a system call that `lock` needs to supervise its command.
             let mut run = user.command(emulator());
-            succeeded(run.arg(program).args(["--endpoints", &user.server.endpoint(), "locks"]));
+            run_checked(run.arg(program).args(["--endpoints", &user.server.endpoint(), "locks"]));
         }
     }
 }
@@ -53,13 +53,13 @@ async fn the_program_from_its_package_of_debian_needs_no_other() {
     if is_omitted("the command line program from its .deb") {
         return;
     }
-    let user = User::new().await;
+    let user = UserMachine::new().await;
     let package = files(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
     let package = package.iter().find(|file| file.to_string_lossy().contains("/gocore-etcd_")).expect("the package");
-    succeeded(user.command("dpkg").arg("-x").arg(package).arg(user.place("root")));
-    let depends = succeeded(user.command("dpkg-deb").arg("--field").arg(package).arg("Depends")).stdout;
+    run_checked(user.command("dpkg").arg("-x").arg(package).arg(user.path("root")));
+    let depends = run_checked(user.command("dpkg-deb").arg("--field").arg(package).arg("Depends")).stdout;
     assert_eq!(String::from_utf8_lossy(&depends).trim(), "");
-    let prefix = user.place("root").join("usr");
+    let prefix = user.path("root").join("usr");
     holds_a_lock(&user, user.command(prefix.join("bin/gocore-etcd")));
     bash_completes(&user, &prefix);
 }

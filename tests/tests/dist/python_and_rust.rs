@@ -7,24 +7,24 @@ use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::documents;
 use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 
-use crate::{User, files, release, root, succeeded};
+use crate::{UserMachine, files, release, root, run_checked};
 
 #[tokio::test]
 async fn pip_installs_the_wheel_without_an_index() {
     if is_left_to_ci("the wheel from a file") {
         return;
     }
-    let user = User::new().await;
-    succeeded(user.command(Python::of_machine().path()).args(["-m", "venv", "env"]));
+    let user = UserMachine::new().await;
+    run_checked(user.command(Python::of_machine().path()).args(["-m", "venv", "env"]));
     let mut install = user.command("env/bin/python");
     install.args(["-m", "pip", "install", "--disable-pip-version-check", "--no-index", "gocore-etcd", "--find-links"]);
-    succeeded(install.arg(release()));
+    run_checked(install.arg(release()));
     let files = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
-    let files = String::from_utf8(succeeded(user.command("env/bin/python").args(["-c", files])).stdout).expect("text");
+    let files = String::from_utf8(run_checked(user.command("env/bin/python").args(["-c", files])).stdout).expect("text");
     assert!(files.contains("licenses/LICENSE") && files.contains("licenses/THIRD_PARTY_LICENSES"), "{files}");
     let program = &documents::blocks_of("README.md", "python")[0].code;
     let program = program.replace("127.0.0.1:2379", &user.server.endpoint());
-    user.runs(user.command("env/bin/python").args(["-c", &program])).await;
+    user.run_example(user.command("env/bin/python").args(["-c", &program])).await;
 }
 
 #[test]
@@ -68,9 +68,9 @@ fn the_crate_builds_outside_the_workspace() {
     let dir = tempfile::tempdir().expect("a directory");
     let name = format!("gocore-etcd-core-{}", dist::VERSION);
     let mut tar = std::process::Command::new("tar");
-    succeeded(tar.arg("xf").arg(release().join(format!("{name}.crate"))).arg("-C").arg(dir.path()));
+    run_checked(tar.arg("xf").arg(release().join(format!("{name}.crate"))).arg("-C").arg(dir.path()));
     let mut cargo = std::process::Command::new("cargo");
     cargo.current_dir(dir.path().join(name)).args(["check", "--locked", "--lib"]);
     cargo.env("PROTOC", root().join("tools/protoc")).env("CARGO_TARGET_DIR", dir.path().join("target"));
-    succeeded(gocore_etcd_release::cargo::as_from_a_shell(&mut cargo));
+    run_checked(gocore_etcd_release::cargo::as_from_a_shell(&mut cargo));
 }

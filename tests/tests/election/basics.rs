@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{TTL, campaigning, client_of, outcome, seen_pair, until_candidates};
+use crate::fixtures::{TTL, spawn_campaign, client_of, outcome, next_token_and_identity, until_candidates};
 
 #[tokio::test]
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {
@@ -12,7 +12,7 @@ async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names(
     assert_eq!(client.leader("scheduler").await.expect("leader"), None);
     let leadership = client.campaign("/scheduler/", "me", TTL).await.expect("campaign");
     assert_eq!(&*leadership.identity(), "me");
-    let next = campaigning(&other, "scheduler", "next", TTL);
+    let next = spawn_campaign(&other, "scheduler", "next", TTL);
     until_candidates(&server.client().await, "scheduler", 3).await;
     let leader = other.leader("scheduler").await.expect("leader").expect("one");
     assert_eq!((leader.identity.as_str(), leader.token), ("me", leadership.token()));
@@ -35,7 +35,7 @@ async fn any_string_is_a_valid_identity() {
         let leadership = client.campaign("k", identity, TTL).await.expect("campaign");
         assert_eq!(client.leader("k").await.expect("leader").expect("one").identity, identity);
         let mut observation = client.observe("k").expect("observe");
-        assert_eq!(seen_pair(&mut observation).await, Some((leadership.token(), identity.to_owned())));
+        assert_eq!(next_token_and_identity(&mut observation).await, Some((leadership.token(), identity.to_owned())));
         leadership.proclaim("short").await.expect("proclaim");
         leadership.proclaim(identity).await.expect("proclaim");
         assert_eq!(&*leadership.identity(), identity);

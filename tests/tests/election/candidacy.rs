@@ -5,7 +5,7 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use gocore_etcd_core::{CandidacyState, Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
@@ -188,7 +188,7 @@ async fn a_candidacy_whose_resignation_is_dropped_at_any_await_leads_no_longer_a
         let mut candidacy = warm.candidacy("k", "me", TTL).expect("candidacy");
         until_leading(&mut candidacy).await;
         let leadership = candidacy.leadership().expect("leading");
-        drop(polled(candidacy.resign(), polls, SHORT_WAIT).await);
+        drop(poll_at_most(candidacy.resign(), polls, SHORT_WAIT).await);
         assert!(polls == 0 || !leadership.is_leader());
         drop((candidacy, leadership));
         until_candidates(&etcd, "k", 0).await;

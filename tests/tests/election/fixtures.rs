@@ -14,7 +14,7 @@ pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, ke
 pub(crate) const TTL: Duration = Duration::from_secs(30);
 
 /// A task that campaigns.
-pub(crate) fn campaigning(client: &Client, key: &str, identity: &str, ttl: Duration) -> JoinHandle<Result<Leadership>> {
+pub(crate) fn spawn_campaign(client: &Client, key: &str, identity: &str, ttl: Duration) -> JoinHandle<Result<Leadership>> {
     let (client, key, identity) = (client.clone(), key.to_owned(), identity.to_owned());
     tokio::spawn(async move { client.campaign(&key, &identity, ttl).await })
 }
@@ -42,13 +42,13 @@ pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, val
 }
 
 /// The next leader that an observer sees. None means that there is no leader.
-pub(crate) async fn seen(observation: &mut Observation) -> Option<Leader> {
+pub(crate) async fn next_leader(observation: &mut Observation) -> Option<Leader> {
     timeout(WAIT_TIMEOUT, observation.next()).await.expect("a change").expect("a leader or none")
 }
 
-/// Like [`seen`], without the revision of the last write.
-pub(crate) async fn seen_pair(observation: &mut Observation) -> Option<(i64, String)> {
-    seen(observation).await.map(|leader| (leader.token, leader.identity))
+/// Like [`next_leader`], without the revision of the last write.
+pub(crate) async fn next_token_and_identity(observation: &mut Observation) -> Option<(i64, String)> {
+    next_leader(observation).await.map(|leader| (leader.token, leader.identity))
 }
 
 /// The next state of a candidacy.

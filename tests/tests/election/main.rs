@@ -1,5 +1,5 @@
 //! The guarantees that only elections have, tested with a real etcd. Each file contains one group of guarantees. What
-//! they share with locks is tested in `tests/tests/contender`.
+//! they share with locks is tested in `tests/tests/lock`.
 
 mod basics;
 mod candidacy;

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::history::History;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    TTL, WAIT_TIMEOUT, campaigning, client, client_of, outcome, put, seen, seen_pair, until_candidates,
+    TTL, WAIT_TIMEOUT, spawn_campaign, client, client_of, outcome, put, next_leader, next_token_and_identity, until_candidates,
 };
 
 #[tokio::test]
@@ -18,18 +18,18 @@ async fn an_observer_sees_no_leader_then_each_leader_then_no_leader() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut observation = other.observe("k").expect("observe");
-    assert_eq!(seen(&mut observation).await, None);
+    assert_eq!(next_leader(&mut observation).await, None);
     let first = ours.campaign("k", "first", TTL).await.expect("campaign");
-    assert_eq!(seen_pair(&mut observation).await, Some((first.token(), "first".to_owned())));
-    let second = campaigning(&ours, "k", "second", TTL);
+    assert_eq!(next_token_and_identity(&mut observation).await, Some((first.token(), "first".to_owned())));
+    let second = spawn_campaign(&ours, "k", "second", TTL);
     until_candidates(&etcd, "k", 2).await;
     first.resign().await.expect("resign");
     let second = outcome(second).await.expect("its turn");
-    assert_eq!(seen_pair(&mut observation).await, Some((second.token(), "second".to_owned())));
+    assert_eq!(next_token_and_identity(&mut observation).await, Some((second.token(), "second".to_owned())));
     let mut late = other.observe("k").expect("observe");
-    assert_eq!(seen_pair(&mut late).await, Some((second.token(), "second".to_owned())));
+    assert_eq!(next_token_and_identity(&mut late).await, Some((second.token(), "second".to_owned())));
     second.resign().await.expect("resign");
-    assert_eq!((seen(&mut observation).await, seen(&mut late).await), (None, None));
+    assert_eq!((next_leader(&mut observation).await, next_leader(&mut late).await), (None, None));
     assert!(timeout(Duration::from_millis(100), observation.next()).await.is_err(), "nothing else has happened");
 }
 
@@ -41,7 +41,7 @@ async fn an_observer_reports_whether_it_is_current() {
     let leadership = ours.campaign("k", "first", TTL).await.expect("campaign");
     let mut observation = other.observe("k").expect("observe");
     assert!(!observation.is_current(), "it has seen nothing");
-    assert!(seen(&mut observation).await.is_some() && observation.is_current());
+    assert!(next_leader(&mut observation).await.is_some() && observation.is_current());
     let becomes = async |current| {
         eventually(WAIT_TIMEOUT, "noticed", async || (observation.is_current() == current).then_some(())).await;
     };
@@ -50,7 +50,7 @@ async fn an_observer_reports_whether_it_is_current() {
     proxy.pass();
     becomes(true).await;
     leadership.resign().await.expect("resign");
-    assert!(seen(&mut observation).await.is_none() && observation.is_current());
+    assert!(next_leader(&mut observation).await.is_none() && observation.is_current());
 }
 
 #[tokio::test]
@@ -58,7 +58,7 @@ async fn an_identity_that_is_not_utf8_is_malformed_and_later_changes_are_seen() 
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     put(&etcd, "/go-core/elections/k/x", b"\xff".as_slice(), 0).await;
-    let waiting = campaigning(&ours, "k", "me", TTL);
+    let waiting = spawn_campaign(&ours, "k", "me", TTL);
     until_candidates(&etcd, "k", 2).await;
     let mut observation = ours.observe("k").expect("observe");
     let observed = timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time");
@@ -67,7 +67,7 @@ async fn an_identity_that_is_not_utf8_is_malformed_and_later_changes_are_seen() 
     }
     assert!(!waiting.is_finished(), "it leads despite its malformed identity");
     put(&etcd, "/go-core/elections/k/x", "text", 0).await;
-    assert_eq!(seen(&mut observation).await.expect("a leader").identity, "text");
+    assert_eq!(next_leader(&mut observation).await.expect("a leader").identity, "text");
 }
 
 #[tokio::test]
@@ -76,7 +76,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
     let proxy = Proxy::start(server.address());
     let (ours, observer) = (client_of(&server).await, client([proxy.endpoint()]).await);
     let mut observation = observer.observe("k").expect("observe");
-    let mut pairs = vec![seen_pair(&mut observation).await];
+    let mut pairs = vec![next_token_and_identity(&mut observation).await];
     proxy.cut();
     for turn in 0..3 {
         let leadership = ours.campaign("k", &format!("turn {turn}"), TTL).await.expect("campaign");
@@ -84,11 +84,11 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
         leadership.resign().await.expect("resign");
     }
     proxy.pass();
-    let led = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.led;
-    while pairs.len() < led.len() {
-        pairs.push(seen_pair(&mut observation).await);
+    let leaders = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.leaders;
+    while pairs.len() < leaders.len() {
+        pairs.push(next_token_and_identity(&mut observation).await);
     }
-    assert_eq!(pairs, led, "without a gap");
+    assert_eq!(pairs, leaders, "without a gap");
 }
 
 #[tokio::test]
@@ -96,17 +96,17 @@ async fn an_observation_dropped_while_it_waits_loses_nothing() {
     let server = Server::plain().await;
     let (ours, other) = (client_of(&server).await, client_of(&server).await);
     let mut observation = other.observe("k").expect("observe");
-    assert_eq!(seen(&mut observation).await, None);
+    assert_eq!(next_leader(&mut observation).await, None);
     let mut all = Vec::new();
     for n in 0..10u32 {
         let leadership = ours.campaign("k", &n.to_string(), TTL).await.expect("campaign");
         // The wait is dropped again and again.
-        all.extend(polled(observation.next(), n % 4, SHORT_WAIT / 10).await);
+        all.extend(poll_at_most(observation.next(), n % 4, SHORT_WAIT / 10).await);
         leadership.resign().await.expect("resign");
-        all.extend(polled(observation.next(), n % 3, SHORT_WAIT / 10).await);
+        all.extend(poll_at_most(observation.next(), n % 3, SHORT_WAIT / 10).await);
     }
     while all.len() < 20 {
-        all.push(Ok(seen(&mut observation).await));
+        all.push(Ok(next_leader(&mut observation).await));
     }
     let identities = all.into_iter().map(|leader| leader.expect("seen").map(|leader| leader.identity));
     assert!(identities.eq((0..10).flat_map(|n| [Some(n.to_string()), None])));

@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of_user;
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, seen, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, next_leader, until_leading};
 
 #[tokio::test]
 async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_is_granted() {
@@ -31,9 +31,9 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
 
     server.grant(Permission::read_write("/go-core/").with_prefix()).await;
     let token = until_leading(&mut candidacy).await;
-    let mut leader = seen(&mut observation).await;
+    let mut leader = next_leader(&mut observation).await;
     if leader.is_none() {
-        leader = seen(&mut observation).await;
+        leader = next_leader(&mut observation).await;
     }
     assert_eq!(leader.expect("a leader").token, token);
 }

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::fixtures::{SHORT_WAIT, polled};
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::sleep;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, seen_pair};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, next_token_and_identity};
 
 #[tokio::test]
 async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_lease() {
@@ -15,11 +15,11 @@ async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let leadership = client.campaign("k", "first", TTL).await.expect("campaign");
     let mut observation = leadership.observe().expect("observe");
-    assert_eq!(seen_pair(&mut observation).await, Some((leadership.token(), "first".to_owned())));
+    assert_eq!(next_token_and_identity(&mut observation).await, Some((leadership.token(), "first".to_owned())));
     for identity in ["second", "third", "third"] {
         leadership.proclaim(identity).await.expect("proclaim");
         assert_eq!(&*leadership.identity(), identity);
-        assert_eq!(seen_pair(&mut observation).await, Some((leadership.token(), identity.to_owned())));
+        assert_eq!(next_token_and_identity(&mut observation).await, Some((leadership.token(), identity.to_owned())));
         let leader = client.leader("k").await.expect("leader").expect("one");
         assert_eq!((leader.identity.as_str(), leader.token), (identity, leadership.token()));
         assert!(leader.revision > leader.token);
@@ -29,12 +29,12 @@ async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_
     assert_ne!(found.kvs()[0].lease(), 0);
     assert!(leadership.is_leader());
     leadership.resign().await.expect("resign");
-    assert_eq!(seen_pair(&mut observation).await, None);
+    assert_eq!(next_token_and_identity(&mut observation).await, None);
     assert_eq!(leadership.proclaim("stale").await.expect_err("it does not lead").kind(), ErrorKind::Lost);
 }
 
 #[tokio::test]
-async fn a_proclamation_over_what_somebody_else_wrote_is_settled_and_takes_the_key_back_under_the_lease() {
+async fn a_proclamation_over_what_somebody_else_wrote_is_resolved_and_takes_the_key_back_under_the_lease() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let leadership = client.campaign("k", "first", TTL).await.expect("campaign");
@@ -49,12 +49,12 @@ async fn a_proclamation_over_what_somebody_else_wrote_is_settled_and_takes_the_k
 }
 
 #[tokio::test]
-async fn a_proclamation_dropped_at_any_await_is_settled_by_the_next() {
+async fn a_proclamation_dropped_at_any_await_is_resolved_by_the_next() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
     for polls in 0..6 {
-        drop(polled(leadership.proclaim(&format!("dropped {polls}")), polls, SHORT_WAIT).await);
+        drop(poll_at_most(leadership.proclaim(&format!("dropped {polls}")), polls, SHORT_WAIT).await);
         leadership.proclaim(&format!("settled {polls}")).await.expect("proclaim");
         let leader = client.leader("k").await.expect("leader").expect("one");
         assert_eq!((leader.identity, leader.token), (format!("settled {polls}"), leadership.token()));
@@ -63,7 +63,7 @@ async fn a_proclamation_dropped_at_any_await_is_settled_by_the_next() {
 }
 
 #[tokio::test]
-async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_next() {
+async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_next() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(3));
@@ -73,7 +73,7 @@ async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_ne
         let leads = async || (other.leader("k").await.ok()??.identity == identity).then_some(());
         eventually(WAIT_TIMEOUT, "the proclamation has arrived", leads).await;
     };
-    proxy.hold_answers();
+    proxy.hold_responses();
     let (proclaimed, ()) = tokio::join!(leadership.proclaim("second"), async {
         until("second").await;
         sleep(Duration::from_millis(300)).await;
@@ -83,7 +83,7 @@ async fn a_proclamation_whose_response_is_lost_is_settled_by_itself_or_by_the_ne
     proclaimed.expect("settled: it is what was wanted");
     assert_eq!(&*leadership.identity(), "second");
 
-    proxy.hold_answers();
+    proxy.hold_responses();
     let error = leadership.proclaim("third").await.expect_err("no answer");
     assert_eq!((error.kind(), error.maybe_applied()), (ErrorKind::DeadlineExceeded, true), "{error}");
     until("third").await;

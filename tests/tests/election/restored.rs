@@ -4,7 +4,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, client_of, seen, seen_pair};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, client_of, next_leader, next_token_and_identity};
 
 #[tokio::test]
 async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
@@ -13,14 +13,14 @@ async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
     let first = ours.campaign("k", "first", TTL).await.expect("campaign");
     let mut observation = other.observe("k").expect("observe");
     let led = Some((first.token(), "first".to_owned()));
-    assert_eq!(seen_pair(&mut observation).await, led);
+    assert_eq!(next_token_and_identity(&mut observation).await, led);
     let backup = server.back_up();
     server.restart().await;
     eventually(WAIT_TIMEOUT, "etcd takes writes", async || ours.kv().put("/noise", "").await.ok()).await;
     first.resign().await.expect("resign");
-    assert_eq!(seen(&mut observation).await, None);
+    assert_eq!(next_leader(&mut observation).await, None);
     let second = ours.campaign("k", "second", TTL).await.expect("campaign");
-    assert_eq!(seen_pair(&mut observation).await, Some((second.token(), "second".to_owned())));
+    assert_eq!(next_token_and_identity(&mut observation).await, Some((second.token(), "second".to_owned())));
     // The watches of the observer, of the session record and of the leader's own key.
     let watched = async || (server.metrics().await.watchers() >= 3).then_some(());
     eventually(WAIT_TIMEOUT, "its own key is watched", watched).await;
@@ -28,12 +28,12 @@ async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
     server.restore(backup);
     server.restart().await;
     // The restored cluster contains the first leadership, which was resigned after the backup.
-    assert_eq!(seen_pair(&mut observation).await, led);
+    assert_eq!(next_token_and_identity(&mut observation).await, led);
     timeout(WAIT_TIMEOUT, second.lost()).await.expect("its key is gone");
     assert_eq!(second.resign().await.expect_err("it does not lead").kind(), ErrorKind::Lost);
-    assert_eq!(seen(&mut observation).await, None, "the first leadership is resigned again");
+    assert_eq!(next_leader(&mut observation).await, None, "the first leadership is resigned again");
     let next = other.campaign("k", "next", TTL).await.expect("campaign");
-    assert_eq!(seen_pair(&mut observation).await, Some((next.token(), "next".to_owned())));
+    assert_eq!(next_token_and_identity(&mut observation).await, Some((next.token(), "next".to_owned())));
     next.resign().await.expect("resign");
-    assert_eq!(seen(&mut observation).await, None);
+    assert_eq!(next_leader(&mut observation).await, None);
 }

@@ -10,19 +10,19 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, campaigning, candidates, client_of, outcome, until_candidates};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, spawn_campaign, candidates, client_of, outcome, until_candidates};
 
 /// Counts running work until it is dropped.
-struct Running(Arc<AtomicU32>);
+struct RunningWork(Arc<AtomicU32>);
 
-impl Running {
-    fn start(count: &Arc<AtomicU32>) -> Running {
+impl RunningWork {
+    fn start(count: &Arc<AtomicU32>) -> RunningWork {
         count.fetch_add(1, Ordering::SeqCst);
-        Running(count.clone())
+        RunningWork(count.clone())
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningWork {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
@@ -33,7 +33,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut turns = Vec::new();
-    let between = campaigning(&other, "warm", "other", TTL);
+    let between = spawn_campaign(&other, "warm", "other", TTL);
     outcome(between).await.expect("campaign").resign().await.expect("resign");
     let run = ours.run_as_leader("k", "me", TTL, |leadership: Arc<Leadership>| {
         turns.push(leadership.token());
@@ -43,7 +43,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
             if last {
                 return ControlFlow::Break("done");
             }
-            drop(campaigning(&other, "k", "other", TTL));
+            drop(spawn_campaign(&other, "k", "other", TTL));
             until_candidates(&etcd, "k", 2).await;
             ControlFlow::Continue(())
         }
@@ -63,7 +63,7 @@ async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_cli
         let (ours, started, running) = (ours.clone(), started.clone(), running.clone());
         tokio::spawn(async move {
             let work = |leadership: Arc<Leadership>| {
-                let (started, running) = (started.clone(), Running::start(&running));
+                let (started, running) = (started.clone(), RunningWork::start(&running));
                 async move {
                     started.send(leadership.token()).expect("the test continues");
                     let _running = running;

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use gocore_etcd_tests::{Cluster, eventually};
 
-const LONG: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test]
 async fn a_leader_that_is_frozen_isolated_or_killed_is_replaced_and_comes_back() {
@@ -11,20 +11,20 @@ async fn a_leader_that_is_frozen_isolated_or_killed_is_replaced_and_comes_back()
     cluster.freeze(first);
     let second = cluster.leader_other_than(first).await;
     cluster.thaw(first);
-    eventually(LONG, "the old leader follows", async || {
+    eventually(WAIT_TIMEOUT, "the old leader follows", async || {
         let metrics = cluster.server(first).metrics().await;
         (metrics.has_leader() && !metrics.is_leader()).then_some(())
     })
     .await;
 
     cluster.isolate(second);
-    eventually(LONG, "the isolated member has no leader", async || {
+    eventually(WAIT_TIMEOUT, "the isolated member has no leader", async || {
         (!cluster.server(second).metrics().await.has_leader()).then_some(())
     })
     .await;
     // Check this with a write, because the members may report the old leader for a while.
     let others = cluster.client((second + 1) % 3).await;
-    eventually(LONG, "the others have one", async || others.kv_client().put("k", "v", None).await.ok()).await;
+    eventually(WAIT_TIMEOUT, "the others have one", async || others.kv_client().put("k", "v", None).await.ok()).await;
     cluster.heal(second);
     let third = cluster.leader_other_than(second).await;
     let found = cluster.client(second).await.kv_client().get("k", None).await.unwrap();

@@ -6,22 +6,22 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, Server};
 use serde_json::json;
 
-const LONG: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
 async fn an_agent_takes_commands_and_reports_events() {
     let mut agent = Agent::spawn("cat", [""; 0]);
     agent.send(&json!({"event": "first", "n": 1})).unwrap();
     agent.send(&json!({"event": "second", "n": 2})).unwrap();
-    assert_eq!(agent.expect("second", LONG).await.body["n"], 2);
+    assert_eq!(agent.expect("second", WAIT_TIMEOUT).await.body["n"], 2);
     agent.freeze();
     agent.send(&json!({"event": "third"})).unwrap();
-    assert!(tokio::time::timeout(Duration::from_millis(100), agent.expect("third", LONG)).await.is_err());
+    assert!(tokio::time::timeout(Duration::from_millis(100), agent.expect("third", WAIT_TIMEOUT)).await.is_err());
     agent.thaw();
-    agent.expect("third", LONG).await;
+    agent.expect("third", WAIT_TIMEOUT).await;
     assert_eq!(agent.next().await.unwrap().name(), "first", "what was passed over is still there");
     agent.close_stdin();
-    assert!(agent.wait(LONG).await.success());
+    assert!(agent.wait(WAIT_TIMEOUT).await.success());
     assert_eq!(agent.next().await, None);
 }
 
@@ -37,7 +37,7 @@ async fn the_failure_of_an_agent_that_exits_hangs_or_prints_garbage_shows_its_la
         let mut agent = Agent::spawn("sh", ["-c", script]);
         let last = agent.last_lines();
         let until_written = async || last.to_string().contains("before").then_some(());
-        gocore_etcd_tests::eventually(LONG, "its line", until_written).await;
+        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "its line", until_written).await;
         let expected = AssertUnwindSafe(agent.expect("answer", Duration::from_secs(1))).catch_unwind().await;
         let panic = *expected.expect_err("it does not answer").downcast::<String>().expect("a string");
         assert!(panic.contains(why) && panic.contains("\n  before"), "{panic}");
@@ -68,7 +68,7 @@ async fn nothing_is_left_behind_when_the_test_process_is_killed() {
     agent.kill();
     let started = Instant::now();
     while std::net::TcpStream::connect(address).is_ok() {
-        assert!(started.elapsed() < LONG, "the server outlived its test process");
+        assert!(started.elapsed() < WAIT_TIMEOUT, "the server outlived its test process");
         std::thread::yield_now();
     }
 }

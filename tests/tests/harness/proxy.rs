@@ -6,8 +6,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-const SHORT: Duration = Duration::from_millis(200);
-const LONG: Duration = Duration::from_secs(10);
+const SHORT_WAIT: Duration = Duration::from_millis(200);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A proxy in front of a server that sends back each byte.
 async fn echo() -> Proxy {
@@ -25,7 +25,7 @@ async fn echo() -> Proxy {
 }
 
 async fn connect(proxy: &Proxy) -> TcpStream {
-    timeout(LONG, TcpStream::connect(proxy.address())).await.expect("in time").expect("connected")
+    timeout(WAIT_TIMEOUT, TcpStream::connect(proxy.address())).await.expect("in time").expect("connected")
 }
 
 async fn send(stream: &mut TcpStream, byte: u8) {
@@ -33,12 +33,12 @@ async fn send(stream: &mut TcpStream, byte: u8) {
 }
 
 async fn receive(stream: &mut TcpStream, byte: u8) {
-    let received = timeout(LONG, stream.read_u8()).await.expect("in time").expect("a byte");
+    let received = timeout(WAIT_TIMEOUT, stream.read_u8()).await.expect("in time").expect("a byte");
     assert_eq!(received, byte);
 }
 
 async fn receives_nothing(stream: &mut TcpStream) {
-    assert!(timeout(SHORT, stream.read_u8()).await.is_err(), "something came through");
+    assert!(timeout(SHORT_WAIT, stream.read_u8()).await.is_err(), "something came through");
 }
 
 #[tokio::test]
@@ -54,10 +54,10 @@ async fn everything_passes_and_is_counted() {
     assert!(received == sent);
     let traffic = proxy.traffic();
     assert_eq!((traffic.accepted, traffic.open), (1, 1));
-    assert_eq!((traffic.requested, traffic.answered), (3_000_000, 3_000_000));
+    assert_eq!((traffic.request_bytes, traffic.response_bytes), (3_000_000, 3_000_000));
     stream.shutdown().await.unwrap();
     assert_eq!(stream.read(&mut received).await.unwrap(), 0, "the end passes too");
-    eventually(LONG, "the connection is over", async || (proxy.traffic().open == 0).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the connection is over", async || (proxy.traffic().open == 0).then_some(())).await;
 }
 
 #[tokio::test]
@@ -84,14 +84,14 @@ async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
     let before = proxy.traffic();
     send(&mut old, 2).await;
     receives_nothing(&mut old).await;
-    assert!(timeout(SHORT, TcpStream::connect(proxy.address())).await.is_err(), "a black hole answered a SYN");
+    assert!(timeout(SHORT_WAIT, TcpStream::connect(proxy.address())).await.is_err(), "a black hole answered a SYN");
     assert_eq!(proxy.traffic(), before);
     proxy.pass();
     receive(&mut old, 2).await;
     let mut new = connect(&proxy).await;
     send(&mut new, 3).await;
     receive(&mut new, 3).await;
-    assert_eq!(proxy.traffic().accepted, 2, "our own plug counts as a connection");
+    assert_eq!(proxy.traffic().accepted, 2, "the filler of the accept queue counts as a connection");
 }
 
 #[tokio::test]
@@ -101,7 +101,7 @@ async fn a_cut_resets_all_and_refuses() {
     send(&mut old, 1).await;
     receive(&mut old, 1).await;
     proxy.cut();
-    let reset = timeout(LONG, old.read_u8()).await.expect("at once").unwrap_err();
+    let reset = timeout(WAIT_TIMEOUT, old.read_u8()).await.expect("at once").unwrap_err();
     assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
     proxy.pass();
@@ -117,11 +117,11 @@ async fn a_cut_resets_all_and_refuses() {
 async fn one_direction_can_be_held() {
     let proxy = echo().await;
     let mut stream = connect(&proxy).await;
-    proxy.hold_answers();
+    proxy.hold_responses();
     send(&mut stream, 1).await;
-    eventually(LONG, "it got there", async || (proxy.traffic().requested == 1).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it got there", async || (proxy.traffic().request_bytes == 1).then_some(())).await;
     receives_nothing(&mut stream).await;
-    assert_eq!((proxy.traffic().requested, proxy.traffic().answered), (1, 0));
+    assert_eq!((proxy.traffic().request_bytes, proxy.traffic().response_bytes), (1, 0));
     proxy.hold_requests();
     receive(&mut stream, 1).await;
     send(&mut stream, 2).await;

@@ -3,8 +3,8 @@ use std::time::Duration;
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
-const SHORT: Duration = Duration::from_millis(300);
-const LONG: Duration = Duration::from_secs(10);
+const SHORT_WAIT: Duration = Duration::from_millis(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
 async fn a_frozen_server_accepts_connections_and_is_silent_until_it_is_thawed() {
@@ -13,10 +13,10 @@ async fn a_frozen_server_accepts_connections_and_is_silent_until_it_is_thawed() 
     server.freeze();
     let mut kv = client.kv_client();
     let mut get = std::pin::pin!(kv.get("k", None));
-    assert!(timeout(SHORT, &mut get).await.is_err(), "a frozen server answered");
+    assert!(timeout(SHORT_WAIT, &mut get).await.is_err(), "a frozen server answered");
     tokio::net::TcpStream::connect(server.address()).await.expect("its kernel accepts");
     server.thaw();
-    timeout(LONG, get).await.expect("it answers again").unwrap();
+    timeout(WAIT_TIMEOUT, get).await.expect("it answers again").unwrap();
 }
 
 #[tokio::test]
@@ -39,7 +39,7 @@ async fn a_restored_server_has_the_data_of_the_backup_and_a_reset_one_is_another
     let client = server.client().await;
     let put = async |key: &str| {
         let put = async || client.kv_client().put(key, "v", None).await.ok();
-        let header = eventually(LONG, "a put", put).await.take_header().unwrap();
+        let header = eventually(WAIT_TIMEOUT, "a put", put).await.take_header().unwrap();
         (header.cluster_id(), header.revision())
     };
     let then = put("k").await;

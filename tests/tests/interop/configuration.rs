@@ -8,14 +8,14 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, answer, ask, is_go, settled};
+use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, request, send, is_go, until_idle};
 
 const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),
     ("more than 128 values", |pair| many_values(pair).boxed_local()),
-    ("a watch", |pair| watched(pair).boxed_local()),
-    ("settings from a file and from etcd", |pair| layered(pair).boxed_local()),
-    ("a rollback", |pair| rolled_back(pair).boxed_local()),
+    ("a watch", |pair| watch_changes(pair).boxed_local()),
+    ("settings from a file and from etcd", |pair| file_with_overlay(pair).boxed_local()),
+    ("a rollback", |pair| rollback(pair).boxed_local()),
 ];
 
 /// Values that other YAML readers might take for another type, or write differently.
@@ -37,7 +37,7 @@ const VALUES: &str = r##"{
 
 /// Values that the Go package changes when it saves them: newlines at the end of a string, floats without a fraction,
 /// -0.0, and empty maps.
-const LOST: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
+const CHANGED_BY_GO: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
 
 #[tokio::test]
 async fn configuration_is_shared_with_go_programs() {
@@ -45,11 +45,11 @@ async fn configuration_is_shared_with_go_programs() {
 }
 
 async fn save(agent: &mut Agent, document: &str) {
-    answer(agent, json!({"do": "save_config", "name": "app", "document": document}), "saved").await;
+    request(agent, json!({"do": "save_config", "name": "app", "document": document}), "saved").await;
 }
 
 async fn load(agent: &mut Agent) -> Map {
-    flat(&answer(agent, json!({"do": "load_config", "name": "app"}), "config").await.body["document"])
+    flat(&request(agent, json!({"do": "load_config", "name": "app"}), "config").await.body["document"])
 }
 
 fn flat(document: &Value) -> Map {
@@ -65,18 +65,18 @@ async fn every_kind_of_value(pair: Pair) {
     save(&mut second, r#"{"old": 1, "words": "old"}"#).await;
     save(&mut first, VALUES).await;
     let (mut own, mut loaded) = (load(&mut first).await, load(&mut second).await);
-    let mut meant = flat(&VALUES.into());
+    let mut expected = flat(&VALUES.into());
     if is_go(pair.first) {
-        for path in LOST {
-            let (meant, own, loaded) = (meant.remove(path), own.remove(path), loaded.remove(path));
+        for path in CHANGED_BY_GO {
+            let (expected, own, loaded) = (expected.remove(path), own.remove(path), loaded.remove(path));
             assert_eq!(loaded, own, "{path}: ours reads what the Go package reads");
-            assert_ne!(own, meant, "{path}: a defect of the Go package has gone");
+            assert_ne!(own, expected, "{path}: a defect of the Go package has gone");
         }
     }
     let different = |read: &Map| -> Vec<_> {
-        let paths = meant.keys().chain(read.keys().filter(|path| !meant.contains_key(*path)));
+        let paths = expected.keys().chain(read.keys().filter(|path| !expected.contains_key(*path)));
         paths
-            .filter(|path| meant.get(*path) != read.get(*path))
+            .filter(|path| expected.get(*path) != read.get(*path))
             .map(|path| (path.clone(), read.get(path).cloned()))
             .collect()
     };
@@ -95,8 +95,8 @@ async fn many_values(pair: Pair) {
     let values: Vec<_> = (0..200).map(|n| format!(r#""k{n}":{n}"#)).collect();
     let document = format!("{{{}}}", values.join(","));
     if is_go(pair.first) {
-        answer(&mut first, json!({"do": "save_config", "name": "app", "document": document}), "failed").await;
-        let nothing = answer(&mut second, json!({"do": "load_config", "name": "app"}), "failed").await;
+        request(&mut first, json!({"do": "save_config", "name": "app", "document": document}), "failed").await;
+        let nothing = request(&mut second, json!({"do": "load_config", "name": "app"}), "failed").await;
         assert_eq!(nothing.body["kind"], "NotFound", "a defect of the Go package has gone");
         return;
     }
@@ -105,12 +105,12 @@ async fn many_values(pair: Pair) {
 }
 
 /// A watch reports only whole documents, in their order and up to the last one, and never that there is none.
-async fn watched(pair: Pair) {
+async fn watch_changes(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     let document = |n: u32| format!(r#"{{"a": {n}, "b": {{"c": {n}, "d": [{n}]}}}}"#);
     save(&mut first, &document(0)).await;
-    ask(&mut second, json!({"do": "watch_config", "name": "app"}));
-    settled(&mut second).await;
+    send(&mut second, json!({"do": "watch_config", "name": "app"}));
+    until_idle(&mut second).await;
     let last = 10;
     for n in 1..=last {
         save(&mut first, &document(n)).await;
@@ -123,31 +123,31 @@ async fn watched(pair: Pair) {
     }
 }
 
-async fn changed(agent: &mut Agent, old: &str, new: &str) {
+async fn expect_change(agent: &mut Agent, old: &str, new: &str) {
     let changed = agent.expect("changed", WAIT_TIMEOUT).await.body;
     assert_eq!((&changed["old"], &changed["new"]), (&json!(old), &json!(new)));
 }
 
 /// A program follows the settings that another program saves on top of its file. It reports each change once, and never
 /// applies an invalid document.
-async fn layered(pair: Pair) {
+async fn file_with_overlay(pair: Pair) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\nlabels:\n  zone: a\n").expect("written");
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     save(&mut first, r#"{"port": 81, "labels": {}}"#).await;
     let configured =
-        answer(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
+        request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
     assert_eq!(configured.body["settings"], "greeting file, port 81");
-    changed(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
+    expect_change(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
 
     save(&mut first, r#"{"greeting": "\"yes\"", "port": 82}"#).await;
-    changed(&mut second, "greeting file, port 81", "greeting \"yes\", port 82").await;
+    expect_change(&mut second, "greeting file, port 81", "greeting \"yes\", port 82").await;
     save(&mut first, r#"{"port": 70000}"#).await;
     if !is_go(pair.second) {
         second.expect("refused", WAIT_TIMEOUT).await;
     }
     save(&mut first, r#"{"port": 83}"#).await;
-    changed(&mut second, "greeting \"yes\", port 82", "greeting file, port 83").await;
+    expect_change(&mut second, "greeting \"yes\", port 82", "greeting file, port 83").await;
     if is_go(pair.second) {
         // An empty map in etcd hides the values that the file has in this map.
         assert_eq!(configured.body["labels"], json!({}), "a defect of the Go package has gone");
@@ -156,20 +156,20 @@ async fn layered(pair: Pair) {
 
 /// One program saves a document. A wrong save replaces it and records it in the history. Another program must see the
 /// rollback as one change.
-async fn rolled_back(pair: Pair) {
+async fn rollback(pair: Pair) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     save(&mut first, r#"{"port": 81}"#).await;
-    answer(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
-    changed(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
-    settled(&mut second).await;
+    request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
+    expect_change(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
+    until_idle(&mut second).await;
     let client =
         Client::connect(ClientConfig::new([pair.server.endpoint()]).prefix(&pair.prefix)).await.expect("connect");
     let source =
         client.config_source("app").and_then(|source| source.with_history(HistoryOptions::default())).expect("source");
     source.save(&Document::from_yaml("{greeting: wrong, port: 1}").expect("YAML")).await.expect("save");
-    changed(&mut second, "greeting file, port 81", "greeting wrong, port 1").await;
+    expect_change(&mut second, "greeting file, port 81", "greeting wrong, port 1").await;
     source.rollback(None).await.expect("rollback");
-    changed(&mut second, "greeting wrong, port 1", "greeting file, port 81").await;
+    expect_change(&mut second, "greeting wrong, port 1", "greeting file, port 81").await;
 }

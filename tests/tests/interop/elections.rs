@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |pair| in_turn(pair).boxed_local()),
@@ -20,27 +20,27 @@ async fn elections_have_one_leader_with_go_programs() {
 }
 
 fn campaign(agent: &mut Agent, identity: &str, ttl: Duration) {
-    ask(agent, json!({"do": "campaign", "key": "k", "identity": identity, "ttl_ms": ttl.as_millis() as u64}));
+    send(agent, json!({"do": "campaign", "key": "k", "identity": identity, "ttl_ms": ttl.as_millis() as u64}));
 }
 
 async fn resign(agent: &mut Agent) {
-    answer(agent, json!({"do": "resign"}), "resigned").await;
+    request(agent, json!({"do": "resign"}), "resigned").await;
 }
 
 async fn leader(agent: &mut Agent) -> Value {
-    answer(agent, json!({"do": "leader", "key": "k"}), "leader").await.body["identity"].clone()
+    request(agent, json!({"do": "leader", "key": "k"}), "leader").await.body["identity"].clone()
 }
 
 /// The next leader that the observer reports.
-async fn observed(observer: &mut Agent) -> Value {
+async fn next_observed_leader(observer: &mut Agent) -> Value {
     observer.expect("observed", WAIT_TIMEOUT).await.body["identity"].clone()
 }
 
 /// Each candidate leads after its predecessor has resigned. An observer reports each leader, and a query returns it.
 async fn in_turn(pair: Pair) {
     let mut observer = pair.start(pair.ours()).await;
-    ask(&mut observer, json!({"do": "observe", "key": "k"}));
-    assert_eq!(observed(&mut observer).await, Value::Null);
+    send(&mut observer, json!({"do": "observe", "key": "k"}));
+    assert_eq!(next_observed_leader(&mut observer).await, Value::Null);
 
     let identities = ["first \"1\" <&>", "second é \u{2028}", "third", "fourth"];
     let mut agents = Vec::new();
@@ -55,25 +55,25 @@ async fn in_turn(pair: Pair) {
     for (agent, identity) in agents.iter_mut().zip(identities) {
         let leading = agent.expect("leading", WAIT_TIMEOUT).await;
         assert_eq!(leading.body["identity"], identity);
-        assert!(fixtures::at(&leading) > resigned, "it led before the one before had resigned");
-        assert_eq!(observed(&mut observer).await, identity);
+        assert!(fixtures::event_time(&leading) > resigned, "it led before the one before had resigned");
+        assert_eq!(next_observed_leader(&mut observer).await, identity);
         assert_eq!((leader(agent).await, leader(&mut observer).await), (json!(identity), json!(identity)));
         resigned = clock::boottime();
         resign(agent).await;
     }
-    assert_eq!(observed(&mut observer).await, Value::Null);
+    assert_eq!(next_observed_leader(&mut observer).await, Value::Null);
 }
 
 /// The next candidate leads once the killed leader's lease has expired.
 async fn leader_killed(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
-    campaign(&mut first, "first", SHORT);
+    campaign(&mut first, "first", SHORT_TTL);
     first.expect("leading", WAIT_TIMEOUT).await;
     campaign(&mut second, "second", LONG_TTL);
     pair.until_keys("elections/k", 2).await;
     let killed = clock::boottime();
     first.kill();
-    assert!(fixtures::at(&second.expect("leading", EXPIRED).await) > killed);
+    assert!(fixtures::event_time(&second.expect("leading", EXPIRY_TIMEOUT).await) > killed);
     assert_eq!(leader(&mut second).await, "second");
 }
 
@@ -84,8 +84,8 @@ async fn key_deleted(pair: Pair) {
     campaign(&mut first, "first", LONG_TTL);
     let key = first.expect("leading", WAIT_TIMEOUT).await;
     assert!(key.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
-    ask(&mut first, json!({"do": "observe", "key": "k"}));
-    assert_eq!(observed(&mut first).await, "first");
+    send(&mut first, json!({"do": "observe", "key": "k"}));
+    assert_eq!(next_observed_leader(&mut first).await, "first");
     campaign(&mut second, "second", LONG_TTL);
     pair.until_keys("elections/k", 2).await;
 
@@ -93,16 +93,16 @@ async fn key_deleted(pair: Pair) {
     let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);
     etcd.kv_client().delete(oldest, None).await.expect("a deletion");
     second.expect("leading", WAIT_TIMEOUT).await;
-    assert_eq!((observed(&mut first).await, leader(&mut first).await), (json!("second"), json!("second")));
+    assert_eq!((next_observed_leader(&mut first).await, leader(&mut first).await), (json!("second"), json!("second")));
     if !is_go(pair.first) {
         // The observer may see the next leader before the leader itself notices its loss.
         first.expect("lost", WAIT_TIMEOUT).await;
     }
-    let leads = answer(&mut first, json!({"do": "is_leader"}), "leads").await.body["leads"].clone();
+    let leads = request(&mut first, json!({"do": "is_leader"}), "leads").await.body["leads"].clone();
 
     resign(&mut second).await;
     campaign(&mut second, "again", LONG_TTL);
-    let next = observed(&mut first).await;
+    let next = next_observed_leader(&mut first).await;
     if is_go(pair.first) {
         // The Go package does not notice that its key was deleted, and never reports to an observer that there is no
         // leader.
@@ -110,5 +110,5 @@ async fn key_deleted(pair: Pair) {
         return;
     }
     assert_eq!((leads, next), (json!(false), Value::Null));
-    assert_eq!(observed(&mut first).await, "again");
+    assert_eq!(next_observed_leader(&mut first).await, "again");
 }

@@ -9,11 +9,11 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |pair| in_turn(pair).boxed_local()),
-    ("a try disturbs no waiter", |pair| tries(pair).boxed_local()),
+    ("a try disturbs no waiter", |pair| try_lock_while_held(pair).boxed_local()),
     ("a longer name is another lock", |pair| longer_name(pair).boxed_local()),
     ("the holder is killed", |pair| holder_killed(pair).boxed_local()),
     ("the holder is cut off", |pair| holder_cut_off(pair).boxed_local()),
@@ -25,20 +25,20 @@ async fn locks_exclude_with_go_programs() {
     runner::run(SCENARIOS).await;
 }
 
-fn ask_lock(agent: &mut Agent, ttl: Duration) {
-    ask(agent, json!({"do": "lock", "key": "k", "ttl_ms": ttl.as_millis() as u64}));
+fn send_lock(agent: &mut Agent, ttl: Duration) {
+    send(agent, json!({"do": "lock", "key": "k", "ttl_ms": ttl.as_millis() as u64}));
 }
 
 async fn unlock(agent: &mut Agent) {
-    answer(agent, json!({"do": "unlock"}), "unlocked").await;
+    request(agent, json!({"do": "unlock"}), "unlocked").await;
 }
 
 /// Lets `holder` acquire the lock, and starts a second program that waits for it.
 async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Agent {
     let mut waiter = pair.start(pair.second).await;
-    ask_lock(holder, ttl);
+    send_lock(holder, ttl);
     holder.expect("acquired", WAIT_TIMEOUT).await;
-    ask_lock(&mut waiter, LONG_TTL);
+    send_lock(&mut waiter, LONG_TTL);
     pair.until_keys("locks/k", 2).await;
     waiter
 }
@@ -46,7 +46,7 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
 /// Waits until the program has the lock, which another one released at `released`, and unlocks it. Returns the time
 /// just before the unlock.
 async fn acquired_and_released(agent: &mut Agent, released: Duration) -> Duration {
-    let acquired = fixtures::at(&agent.expect("acquired", WAIT_TIMEOUT).await);
+    let acquired = fixtures::event_time(&agent.expect("acquired", WAIT_TIMEOUT).await);
     assert!(acquired > released, "acquired before the one before had released it");
     let released = clock::boottime();
     unlock(agent).await;
@@ -61,7 +61,7 @@ async fn in_turn(pair: Pair) {
         agents.push(pair.start(program).await);
     }
     for (before, agent) in agents.iter_mut().enumerate() {
-        ask_lock(agent, LONG_TTL);
+        send_lock(agent, LONG_TTL);
         pair.until_keys("locks/k", before + 1).await;
     }
     let mut released = Duration::ZERO;
@@ -73,7 +73,7 @@ async fn in_turn(pair: Pair) {
     let counter = format!("{}/counter", pair.prefix);
     for agent in &mut agents {
         let ttl_ms = LONG_TTL.as_millis() as u64;
-        ask(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": counter, "turns": turns}));
+        send(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": counter, "turns": turns}));
     }
     for agent in &mut agents {
         agent.expect("counted", WAIT_TIMEOUT).await;
@@ -85,14 +85,14 @@ async fn in_turn(pair: Pair) {
 
 /// A `try_lock` fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes a key
 /// to the queue for such a try.
-async fn tries(pair: Pair) {
+async fn try_lock_while_held(pair: Pair) {
     let mut holder = pair.start(pair.first).await;
     let mut waiter = holder_and_waiter(&pair, &mut holder, LONG_TTL).await;
     for program in [pair.first, pair.second] {
         let mut other = pair.start(program).await;
         let try_lock = json!({"do": "try_lock", "key": "k", "ttl_ms": LONG_TTL.as_millis() as u64});
         let before = revision(&pair).await;
-        answer(&mut other, try_lock, "not_acquired").await;
+        request(&mut other, try_lock, "not_acquired").await;
         let writes = writes_since(&pair, before).await;
         assert!(is_go(program) || writes == 0, "a try wrote into the queue");
     }
@@ -133,18 +133,18 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
 async fn longer_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     let ttl_ms = LONG_TTL.as_millis() as u64;
-    answer(&mut first, json!({"do": "lock", "key": "k/inner", "ttl_ms": ttl_ms}), "acquired").await;
+    request(&mut first, json!({"do": "lock", "key": "k/inner", "ttl_ms": ttl_ms}), "acquired").await;
     let expected = if is_go(pair.second) { "not_acquired" } else { "acquired" };
-    answer(&mut second, json!({"do": "try_lock", "key": "k", "ttl_ms": ttl_ms}), expected).await;
+    request(&mut second, json!({"do": "try_lock", "key": "k", "ttl_ms": ttl_ms}), expected).await;
 }
 
 /// The waiter acquires the lock once the lease has expired.
 async fn holder_killed(pair: Pair) {
     let mut holder = pair.start(pair.first).await;
-    let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT).await;
+    let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT_TTL).await;
     let killed = clock::boottime();
     holder.kill();
-    let acquired = fixtures::at(&waiter.expect("acquired", EXPIRED).await);
+    let acquired = fixtures::event_time(&waiter.expect("acquired", EXPIRY_TIMEOUT).await);
     assert!(acquired > killed);
 }
 
@@ -153,12 +153,12 @@ async fn holder_killed(pair: Pair) {
 async fn holder_cut_off(pair: Pair) {
     let proxy = Proxy::start(pair.server.address());
     let mut holder = pair.start_at(pair.first, proxy.endpoint()).await;
-    let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT).await;
+    let mut waiter = holder_and_waiter(&pair, &mut holder, SHORT_TTL).await;
     let cut_off = clock::boottime();
     proxy.black_hole();
-    let acquired = fixtures::at(&waiter.expect("acquired", EXPIRED).await);
+    let acquired = fixtures::event_time(&waiter.expect("acquired", EXPIRY_TIMEOUT).await);
     assert!(acquired > cut_off, "acquired while the holder was healthy");
-    let lost = fixtures::at(&holder.expect("lost", EXPIRED).await);
+    let lost = fixtures::event_time(&holder.expect("lost", EXPIRY_TIMEOUT).await);
     if lost > acquired && !pair.server.etcd().has_lease_fixes() {
         return not_checked("a holder that is cut off", "this etcd lacks the lease fixes");
     }
@@ -176,7 +176,7 @@ async fn two_of_one_client(pair: Pair) {
     for agent in &mut go {
         for go_now in if is_go(pair.first) { [true, false] } else { [false, true] } {
             if go_now {
-                ask_lock(agent, LONG_TTL);
+                send_lock(agent, LONG_TTL);
             } else {
                 let client = client.clone();
                 ours.push(tokio::spawn(async move {

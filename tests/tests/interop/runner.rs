@@ -23,14 +23,14 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A TTL that does not expire while a scenario runs.
 pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 /// A short TTL, for scenarios that wait until it has expired.
-pub(crate) const SHORT: Duration = Duration::from_secs(2);
-/// The timeout for things that happen after [`SHORT`] has expired.
-pub(crate) const EXPIRED: Duration = Duration::from_secs(40);
+pub(crate) const SHORT_TTL: Duration = Duration::from_secs(2);
+/// The timeout for things that happen after [`SHORT_TTL`] has expired.
+pub(crate) const EXPIRY_TIMEOUT: Duration = Duration::from_secs(40);
 /// The maximum duration of a scenario.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Limits how many scenarios run at the same time. They mostly wait, but each starts two to four processes.
-static AT_A_TIME: Semaphore = Semaphore::const_new(8);
+static SCENARIO_PERMITS: Semaphore = Semaphore::const_new(8);
 
 /// The name of a guarantee, and its test.
 pub(crate) type Scenario = (&'static str, fn(Pair) -> LocalBoxFuture<'static, ()>);
@@ -83,19 +83,19 @@ pub(crate) fn is_go(program: &Program) -> bool {
 }
 
 /// Gives an agent a command.
-pub(crate) fn ask(agent: &mut Agent, command: Value) {
+pub(crate) fn send(agent: &mut Agent, command: Value) {
     agent.send(&command).expect("the agent listens");
 }
 
 /// Gives an agent a command and waits for its response.
-pub(crate) async fn answer(agent: &mut Agent, command: Value, event: &str) -> Event {
-    ask(agent, command);
+pub(crate) async fn request(agent: &mut Agent, command: Value, event: &str) -> Event {
+    send(agent, command);
     agent.expect(event, WAIT_TIMEOUT).await
 }
 
 /// Waits until an agent has executed all earlier commands.
-pub(crate) async fn settled(agent: &mut Agent) {
-    answer(agent, json!({"do": "is_held"}), "held").await;
+pub(crate) async fn until_idle(agent: &mut Agent) {
+    request(agent, json!({"do": "is_held"}), "held").await;
 }
 
 /// Runs all scenarios: on the newest etcd with a program of the Go package, as the first and as the second one, and on
@@ -116,7 +116,7 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
                 let output = Arc::default();
                 let pair = Pair { first, second, server: server.clone(), prefix, output: Arc::clone(&output) };
                 running.push(async move {
-                    let _permit = AT_A_TIME.acquire().await.expect("it is never closed");
+                    let _permit = SCENARIO_PERMITS.acquire().await.expect("it is never closed");
                     let pair_name = pair.name();
                     let why = match timeout(TIMEOUT, AssertUnwindSafe(scenario(pair)).catch_unwind()).await {
                         Ok(Ok(())) => return None,

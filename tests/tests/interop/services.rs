@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRED, LONG_TTL, Pair, SHORT, Scenario, WAIT_TIMEOUT, answer, ask, is_go, settled};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go, until_idle};
 
 const SCENARIOS: &[Scenario] = &[
     ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),
@@ -23,16 +23,16 @@ async fn register(agent: &mut Agent, name: &str, ttl: Duration, metadata: Value)
     let ttl_ms = ttl.as_millis() as u64;
     let instance = json!({"do": "register", "name": name, "id": "one", "address": "10.0.0.5:80", "ttl_ms": ttl_ms,
         "metadata": metadata});
-    answer(agent, instance, "registered").await;
+    request(agent, instance, "registered").await;
 }
 
 async fn watch(agent: &mut Agent) {
-    ask(agent, json!({"do": "watch_service", "name": "shop"}));
-    settled(agent).await;
+    send(agent, json!({"do": "watch_service", "name": "shop"}));
+    until_idle(agent).await;
 }
 
 async fn discover(agent: &mut Agent) -> Value {
-    answer(agent, json!({"do": "discover", "name": "shop"}), "instances").await.body["instances"].clone()
+    request(agent, json!({"do": "discover", "name": "shop"}), "instances").await.body["instances"].clone()
 }
 
 /// The second program sees each step, and every character of the instance's metadata.
@@ -50,7 +50,7 @@ async fn lifecycle(pair: Pair) {
     ];
     for (kind, address, step) in steps {
         if let Some((command, done)) = step {
-            answer(&mut first, command, done).await;
+            request(&mut first, command, done).await;
         }
         let seen = second.expect("service", WAIT_TIMEOUT).await.body;
         assert_eq!((&seen["type"], &seen["id"]), (&json!(kind), &json!("one")));
@@ -63,18 +63,18 @@ async fn lifecycle(pair: Pair) {
 /// The instance is removed once the killed program's lease has expired.
 async fn expiry(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
-    register(&mut first, "shop", SHORT, json!({})).await;
+    register(&mut first, "shop", SHORT_TTL, json!({})).await;
     assert_eq!(discover(&mut second).await, "one=10.0.0.5:80");
     watch(&mut second).await;
     let killed = clock::boottime();
     first.kill();
-    let mut seen = second.expect("service", EXPIRED).await;
+    let mut seen = second.expect("service", EXPIRY_TIMEOUT).await;
     // In this library, a watch begins with the existing instances.
     if seen.body["type"] == "added" {
-        seen = second.expect("service", EXPIRED).await;
+        seen = second.expect("service", EXPIRY_TIMEOUT).await;
     }
     assert_eq!((&seen.body["type"], &seen.body["id"]), (&json!("removed"), &json!("one")));
-    assert!(fixtures::at(&seen) > killed);
+    assert!(fixtures::event_time(&seen) > killed);
     assert_eq!(discover(&mut second).await, "");
 }
 

@@ -32,7 +32,7 @@ async fn with_keys(client: &Client, many: usize) {
 }
 
 /// Checks that each get has its own response.
-async fn all_answered(gets: JoinSet<(usize, GetResult)>) {
+async fn assert_all_succeed(gets: JoinSet<(usize, GetResult)>) {
     for (number, got) in gets.join_all().await {
         let value = got.unwrap_or_else(|error| panic!("{number}: {error}")).map(|kv| kv.value);
         assert_eq!(value, (number > 0).then(|| number.to_string().into_bytes()));
@@ -45,7 +45,7 @@ async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
     let (server, client) = server_and_client().await;
     with_keys(&client, MANY).await;
     let before = server.metrics().await;
-    all_answered(start_gets(&client.kv(), MANY)).await;
+    assert_all_succeed(start_gets(&client.kv(), MANY)).await;
     let spent = &server.metrics().await - &before;
     // tests/cost checks the exact numbers. Here, a request without a response for a second may be sent again.
     assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 3, "{:?}", spent.requests());
@@ -53,18 +53,18 @@ async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
 
 #[tokio::test]
 async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
-    const TAKES: usize = 4;
-    let server = Server::start(ServerOptions::new().flag(format!("--max-txn-ops={TAKES}"))).await;
+    const MAX_TXN_OPS: usize = 4;
+    let server = Server::start(ServerOptions::new().flag(format!("--max-txn-ops={MAX_TXN_OPS}"))).await;
     let client = client_of(&server).await;
     with_keys(&client, 1 + MAX_GETS).await;
     // Requests with 32, 16 and 8 gets are refused.
     for _ in 0..3 {
-        all_answered(start_gets(&client.kv(), 1 + MAX_GETS)).await;
+        assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    all_answered(start_gets(&client.kv(), 1 + MAX_GETS)).await;
+    assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
-    assert!(spent.requests_of("Txn") >= (MAX_GETS / TAKES) as u64, "{:?}", spent.requests());
+    assert!(spent.requests_of("Txn") >= (MAX_GETS / MAX_TXN_OPS) as u64, "{:?}", spent.requests());
     assert!(spent.requests_of("Range") < 10, "nothing was refused: {:?}", spent.requests());
 }
 
@@ -91,19 +91,19 @@ async fn after_large_values_gets_share_no_requests_for_a_while() {
         client.kv().put(key, vec![b'v'; 600 << 10]).await.expect("put");
     }
     let kv = client.kv();
-    let (server_and_client, one, other) = tokio::join!(kv.get("/k0"), kv.get("/large0"), kv.get("/large1"));
-    assert!(server_and_client.expect("get").is_none() && one.expect("get").is_some() && other.expect("get").is_some());
+    let (first, one, other) = tokio::join!(kv.get("/k0"), kv.get("/large0"), kv.get("/large1"));
+    assert!(first.expect("get").is_none() && one.expect("get").is_some() && other.expect("get").is_some());
     // Two of these values are too large for one request.
     let before = server.metrics().await;
-    all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
+    assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
     assert!(spent.requests_of("Range") > MAX_GETS as u64, "{:?}", spent.requests());
     // After 1,000 gets, they share requests again.
     for _ in 0..1000 / MAX_GETS {
-        all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
+        assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    all_answered(start_gets(&kv, 1 + MAX_GETS)).await;
+    assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
     let spent = &server.metrics().await - &before;
     assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 1, "{:?}", spent.requests());
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::{ErrorKind, Range};
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, server_and_client};
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 
@@ -66,14 +66,14 @@ async fn compacting_removes_the_history_and_can_be_repeated() {
     for revision in [new, new, old] {
         cluster.compact(revision).await.expect("compact");
     }
-    fails(ErrorKind::Compacted, client.kv().list(Range::key("/k").at_revision(old)).await);
+    expect_error(ErrorKind::Compacted, client.kv().list(Range::key("/k").at_revision(old)).await);
     assert_eq!(client.kv().get("/k").await.expect("get").expect("it stays").value, b"new");
     for revision in [0, -1, new + 1] {
-        let error = fails(ErrorKind::InvalidArgument, cluster.compact(revision).await);
+        let error = expect_error(ErrorKind::InvalidArgument, cluster.compact(revision).await);
         assert!(format!("{error:?}").contains("revision"), "{error:?}");
     }
     client.close().await.expect("close");
-    fails(ErrorKind::Closed, cluster.status().await);
+    expect_error(ErrorKind::Closed, cluster.status().await);
 }
 
 #[tokio::test]
@@ -100,14 +100,14 @@ async fn a_raw_call_has_the_token_of_the_user_and_the_errors_of_the_library() {
     let response = client.raw_call("etcdserverpb.KV/Range", &put_request(&key)[..2 + key.len()]).await.expect("get");
     assert!(response.windows(key.len()).any(|part| part == key.as_bytes()), "{response:?}");
     assert_eq!(client.kv().get(key).await.expect("get").expect("written").value, b"v");
-    fails(ErrorKind::PermissionDenied, client.raw_call(PUT, put_request("/forbidden")).await);
+    expect_error(ErrorKind::PermissionDenied, client.raw_call(PUT, put_request("/forbidden")).await);
     assert_eq!(client.cluster().status().await.expect("status")[0].error, None);
 
     for method in ["", "Put", "/etcdserverpb.Watch/Watch", "/etcdserverpb.KV/Put\n"] {
-        let error = fails(ErrorKind::InvalidArgument, client.raw_call(method, []).await);
+        let error = expect_error(ErrorKind::InvalidArgument, client.raw_call(method, []).await);
         assert!(error.to_string().contains("method: "), "{error}");
     }
-    let error = fails(ErrorKind::InvalidArgument, client.raw_call(PUT, [0xff]).await);
+    let error = expect_error(ErrorKind::InvalidArgument, client.raw_call(PUT, [0xff]).await);
     assert!(error.to_string().contains("request: "), "{error}");
 }
 
@@ -116,7 +116,7 @@ async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
     let (server, direct) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
-    proxy.hold_answers();
+    proxy.hold_responses();
     let lose = async {
         eventually(WAIT_TIMEOUT, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
         proxy.drop_connections();

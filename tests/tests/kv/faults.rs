@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_secs(2);
 
 /// Checks that a call ended at its deadline, and whether its error says that it may have been applied.
-fn ended(what: &str, error: &Error, maybe_applied: bool) {
+fn assert_timed_out(what: &str, error: &Error, maybe_applied: bool) {
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{what}: {error}");
     assert_eq!((error.maybe_applied(), error.is_retryable()), (maybe_applied, true), "{what}: {error}");
 }
@@ -43,14 +43,14 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
             leases.revoke(lease),
         );
         let took = start_time.elapsed();
-        ended("get", &get.expect_err("frozen"), false);
-        ended("list", &list.expect_err("frozen"), false);
-        ended("txn that reads", &read.expect_err("frozen"), false);
-        ended("put", &put.expect_err("frozen"), true);
-        ended("delete", &delete.expect_err("frozen"), true);
-        ended("txn that writes", &write.expect_err("frozen"), true);
-        ended("time to live", &ttl.expect_err("frozen"), false);
-        ended("revoke", &revoke.expect_err("frozen"), true);
+        assert_timed_out("get", &get.expect_err("frozen"), false);
+        assert_timed_out("list", &list.expect_err("frozen"), false);
+        assert_timed_out("txn that reads", &read.expect_err("frozen"), false);
+        assert_timed_out("put", &put.expect_err("frozen"), true);
+        assert_timed_out("delete", &delete.expect_err("frozen"), true);
+        assert_timed_out("txn that writes", &write.expect_err("frozen"), true);
+        assert_timed_out("time to live", &ttl.expect_err("frozen"), false);
+        assert_timed_out("revoke", &revoke.expect_err("frozen"), true);
         assert!(took >= TIMEOUT && took < TIMEOUT + SLACK, "{took:?}");
         server.thaw();
     };
@@ -77,14 +77,14 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
 }
 
 /// Runs a call, and breaks its connection when etcd has answered but the response has not arrived.
-async fn unanswered<T>(
+async fn with_lost_response<T>(
     (server, proxy): (&Server, &Proxy),
     method: &str,
     call: impl Future<Output = Result<T>>,
 ) -> Result<T> {
     let answers = async || server.metrics().await.sent_on(method);
     let before = answers().await;
-    proxy.hold_answers();
+    proxy.hold_responses();
     let breaking = async {
         eventually(WAIT_TIMEOUT, "etcd has answered", async || (answers().await > before).then_some(())).await;
         proxy.drop_connections();
@@ -103,10 +103,10 @@ async fn a_write_whose_response_was_lost_is_never_sent_again() {
     let txn = Txn::new().when(Compare::version("/none", Cmp::Greater, 0)).then(Op::get("/put"));
     let txn = txn.otherwise(Op::put("/txn", "v"));
     let results = [
-        unanswered(path, "Put", kv.put("/put", "v")).await.map(drop),
-        unanswered(path, "Put", kv.put_with_prev("/prev", "v", 0)).await.map(drop),
-        unanswered(path, "Txn", kv.commit(txn)).await.map(drop),
-        unanswered(path, "DeleteRange", kv.delete("/deleted")).await.map(drop),
+        with_lost_response(path, "Put", kv.put("/put", "v")).await.map(drop),
+        with_lost_response(path, "Put", kv.put_with_prev("/prev", "v", 0)).await.map(drop),
+        with_lost_response(path, "Txn", kv.commit(txn)).await.map(drop),
+        with_lost_response(path, "DeleteRange", kv.delete("/deleted")).await.map(drop),
     ];
     for result in results {
         let error = result.expect_err("its answer is lost, and it is not sent again");
@@ -127,9 +127,9 @@ async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_ag
     let (path, leases) = ((&server, &proxy), client.leases());
     let lease = leases.grant(Duration::from_secs(60)).await.expect("grant");
     client.kv().put("/k", "v").await.expect("put");
-    let got = unanswered(path, "Range", client.kv().get("/k")).await.expect("get");
+    let got = with_lost_response(path, "Range", client.kv().get("/k")).await.expect("get");
     assert_eq!(got.expect("there").value, b"v");
-    unanswered(path, "LeaseKeepAlive", leases.renew(lease)).await.expect("renew");
-    unanswered(path, "LeaseRevoke", leases.revoke(lease)).await.expect("revoke");
+    with_lost_response(path, "LeaseKeepAlive", leases.renew(lease)).await.expect("renew");
+    with_lost_response(path, "LeaseRevoke", leases.revoke(lease)).await.expect("revoke");
     assert_eq!(leases.time_to_live(lease, false).await.expect("read"), None);
 }

@@ -27,7 +27,7 @@ pub(crate) fn names(listing: &Listing) -> Vec<&str> {
 }
 
 /// Expects an error of this kind, for a call that was not applied and must not be retried.
-pub(crate) fn fails<T: std::fmt::Debug>(kind: ErrorKind, result: Result<T>) -> Error {
+pub(crate) fn expect_error<T: std::fmt::Debug>(kind: ErrorKind, result: Result<T>) -> Error {
     let error = result.expect_err("must fail");
     assert_eq!(error.kind(), kind, "{error}");
     assert!(!error.maybe_applied() && !error.is_retryable(), "{error}");

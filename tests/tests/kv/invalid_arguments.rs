@@ -4,10 +4,10 @@ use std::fmt::Debug;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Op, Range, Result, Txn};
 
-use crate::fixtures::{fails, server_and_client};
+use crate::fixtures::{expect_error, server_and_client};
 
-fn refused<T: Debug>(argument: &str, result: Result<T>) {
-    let error = fails(ErrorKind::InvalidArgument, result);
+fn assert_refused<T: Debug>(argument: &str, result: Result<T>) {
+    let error = expect_error(ErrorKind::InvalidArgument, result);
     assert!(error.to_string().contains(&format!("{argument}: ")), "{argument:?} is not named in: {error}");
 }
 
@@ -18,26 +18,26 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
     kv.put("/k", "v").await.expect("put");
     let before = server.metrics().await;
 
-    refused("key", kv.get("").await);
-    refused("key", kv.put("", "v").await);
-    refused("key", kv.put_under("", "v", 1).await);
-    refused("key", kv.delete("").await);
-    refused("key", kv.list(Range::key("")).await);
-    refused("lease", kv.put_under("/k", "v", -1).await);
-    refused("lease", kv.put_under("/k", "v", i64::MIN).await);
+    assert_refused("key", kv.get("").await);
+    assert_refused("key", kv.put("", "v").await);
+    assert_refused("key", kv.put_under("", "v", 1).await);
+    assert_refused("key", kv.delete("").await);
+    assert_refused("key", kv.list(Range::key("")).await);
+    assert_refused("lease", kv.put_under("/k", "v", -1).await);
+    assert_refused("lease", kv.put_under("/k", "v", i64::MIN).await);
     for (first, end) in [("/b", "/a"), ("/a", "/a")] {
-        refused("end", kv.list(Range::between(first, end)).await);
-        refused("end", kv.delete(Range::between(first, end)).await);
+        assert_refused("end", kv.list(Range::between(first, end)).await);
+        assert_refused("end", kv.delete(Range::between(first, end)).await);
     }
-    refused("revision", kv.list(Range::prefix("/").at_revision(-1)).await);
+    assert_refused("revision", kv.list(Range::prefix("/").at_revision(-1)).await);
     for (argument, range) in [
         ("limit", Range::prefix("/").limit(1)),
         ("revision", Range::prefix("/").at_revision(1)),
         ("created_until", Range::prefix("/").created_until(1)),
         ("count_only", Range::prefix("/").count_only()),
     ] {
-        refused(argument, kv.delete(range.clone()).await);
-        refused(argument, kv.commit(Txn::new().then(Op::Delete(range))).await);
+        assert_refused(argument, kv.delete(range.clone()).await);
+        assert_refused(argument, kv.commit(Txn::new().then(Op::Delete(range))).await);
     }
 
     let bad_ops = [
@@ -54,10 +54,10 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
         ("key", Op::Txn(Txn::new().when(Compare::absent("")))),
     ];
     for (argument, op) in bad_ops {
-        refused(argument, kv.commit(Txn::new().then(Op::put("/k", "v")).then(op.clone())).await);
-        refused(argument, kv.commit(Txn::new().otherwise(op)).await);
+        assert_refused(argument, kv.commit(Txn::new().then(Op::put("/k", "v")).then(op.clone())).await);
+        assert_refused(argument, kv.commit(Txn::new().otherwise(op)).await);
     }
-    refused("key", kv.commit(Txn::new().when(Compare::version("", Cmp::Equal, 1)).then(Op::get("/k"))).await);
+    assert_refused("key", kv.commit(Txn::new().when(Compare::version("", Cmp::Equal, 1)).then(Op::get("/k"))).await);
 
     let after = server.metrics().await;
     assert_eq!(after.requests(), before.requests(), "nothing was sent");

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, KeyValue, Range};
 
-use crate::fixtures::{fails, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_history() {
@@ -52,9 +52,9 @@ async fn keys_and_values_are_bytes() {
 #[tokio::test]
 async fn an_error_escapes_a_key_that_is_not_utf8_and_truncates_a_long_one() {
     let (_server, client) = server_and_client().await;
-    let error = fails(ErrorKind::NotFound, client.kv().put_under(b"/\n\0\xff", "v", 12345).await);
+    let error = expect_error(ErrorKind::NotFound, client.kv().put_under(b"/\n\0\xff", "v", 12345).await);
     assert!(error.key().expect("a key").starts_with("/\\n\\0"), "{error}");
-    let error = fails(ErrorKind::NotFound, client.kv().put_under("x".repeat(10_000), "v", 12345).await);
+    let error = expect_error(ErrorKind::NotFound, client.kv().put_under("x".repeat(10_000), "v", 12345).await);
     assert!(error.to_string().len() < 1000, "{error}");
 }
 
@@ -69,7 +69,7 @@ async fn a_key_is_deleted_with_its_lease_unless_it_was_put_without_one_since() {
     etcd.revoke(lease).await.expect("revoke");
     assert_eq!(kv.get("/under").await.expect("get"), None);
     assert!(kv.get("/beside").await.expect("get").is_some());
-    let error = fails(ErrorKind::NotFound, kv.put_under("/under", "v", lease).await);
+    let error = expect_error(ErrorKind::NotFound, kv.put_under("/under", "v", lease).await);
     assert_eq!((error.op(), error.key()), ("kv.put", Some("/under")));
     assert_eq!(kv.get("/under").await.expect("get"), None);
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::eventually;
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, server_and_client};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -32,7 +32,7 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
     assert_eq!(other.kv().get("/a").await.expect("get"), None);
     assert_eq!(leases.time_to_live(id, true).await.expect("read"), None);
     leases.revoke(id).await.expect("it is gone already");
-    let error = fails(ErrorKind::NotFound, leases.renew(id).await.map_err(|error| error.with_maybe_applied(false)));
+    let error = expect_error(ErrorKind::NotFound, leases.renew(id).await.map_err(|error| error.with_maybe_applied(false)));
     assert!(error.to_string().contains(&format!("{id:x}")), "{error}");
 }
 
@@ -40,10 +40,10 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
 async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
-    let (renewed, left) = (leases.grant(SHORT).await.expect("grant"), leases.grant(SHORT).await.expect("grant"));
-    const SHORT: Duration = Duration::from_secs(3);
+    let (renewed, left) = (leases.grant(SHORT_TTL).await.expect("grant"), leases.grant(SHORT_TTL).await.expect("grant"));
+    const SHORT_TTL: Duration = Duration::from_secs(3);
     let ended = async || {
-        assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT);
+        assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT_TTL);
         leases.time_to_live(left, false).await.expect("read").is_none().then_some(())
     };
     eventually(WAIT_TIMEOUT, "the lease that is not renewed has expired", ended).await;
@@ -56,14 +56,14 @@ async fn bad_ids_and_ttls_are_refused_by_name() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
     for ttl in [Duration::ZERO, Duration::from_secs(400 * 24 * 3600)] {
-        assert!(fails(ErrorKind::InvalidArgument, leases.grant(ttl).await).to_string().contains("ttl: "));
-        assert!(fails(ErrorKind::InvalidArgument, client.lease(ttl).await).to_string().contains("ttl: "));
+        assert!(expect_error(ErrorKind::InvalidArgument, leases.grant(ttl).await).to_string().contains("ttl: "));
+        assert!(expect_error(ErrorKind::InvalidArgument, client.lease(ttl).await).to_string().contains("ttl: "));
     }
     for id in [0, -1, i64::MIN] {
         let errors = [
-            fails(ErrorKind::InvalidArgument, leases.renew(id).await),
-            fails(ErrorKind::InvalidArgument, leases.time_to_live(id, true).await),
-            fails(ErrorKind::InvalidArgument, leases.revoke(id).await),
+            expect_error(ErrorKind::InvalidArgument, leases.renew(id).await),
+            expect_error(ErrorKind::InvalidArgument, leases.time_to_live(id, true).await),
+            expect_error(ErrorKind::InvalidArgument, leases.revoke(id).await),
         ];
         assert!(errors.iter().all(|error| error.to_string().contains("id: ")), "{errors:?}");
     }

@@ -7,9 +7,9 @@ use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationSta
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, fails, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, names, server_and_client, with_keys};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG_TTL: Duration = Duration::from_secs(60);
 
 async fn until_shown(view: &KvView, wanted: &[&str]) {
     eventually(WAIT_TIMEOUT, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
@@ -20,7 +20,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
     let (server, other) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let (ours, key) = (client([proxy.endpoint()]).await, b"/workers/\xff\0".to_vec());
-    let worker = ours.kv().publish(key.clone(), "idle", LONG).await.expect("publish");
+    let worker = ours.kv().publish(key.clone(), "idle", LONG_TTL).await.expect("publish");
     assert_eq!((worker.key(), worker.state()), (key.as_slice(), RegistrationState::Registered));
     proxy.cut();
     other.leases().revoke(worker.lease_id()).await.expect("as if it had expired");
@@ -35,9 +35,9 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
 async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_value() {
     let (server, ours) = server_and_client().await;
     let (other, exclusive) = (client_of(&server).await.kv(), PublishOptions::new().exclusive(true));
-    let older = ours.kv().publish("/a", "s3cret", LONG).await.expect("publish");
-    let refused = other.publish_with("/a", "other", LONG, exclusive).await.expect_err("the key exists");
-    let newer = other.publish("/a", "s3cret too", LONG).await.expect("publish");
+    let older = ours.kv().publish("/a", "s3cret", LONG_TTL).await.expect("publish");
+    let refused = other.publish_with("/a", "other", LONG_TTL, exclusive).await.expect_err("the key exists");
+    let newer = other.publish("/a", "s3cret too", LONG_TTL).await.expect("publish");
     eventually(WAIT_TIMEOUT, "the conflict", async || (older.state() == RegistrationState::Conflict).then_some(()))
         .await;
     let lost = older.update("mine").await.expect_err("the key is the other's");
@@ -45,9 +45,9 @@ async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_va
     assert!(!format!("{refused} {lost} {newer:?}").contains("s3cret"));
     older.unpublish().await.expect("unpublish");
     assert_eq!(other.get("/a").await.expect("get").map(|kv| kv.lease), Some(newer.lease_id()));
-    fails(ErrorKind::InvalidArgument, newer.update(vec![0; (1 << 20) + 1]).await);
+    expect_error(ErrorKind::InvalidArgument, newer.update(vec![0; (1 << 20) + 1]).await);
     drop(newer);
-    drop(other.publish_with("/a", "again", LONG, exclusive).await.expect("the client has dropped its own"));
+    drop(other.publish_with("/a", "again", LONG_TTL, exclusive).await.expect("the client has dropped its own"));
 }
 
 #[tokio::test]
@@ -73,9 +73,9 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     proxy.pass();
     until_shown(&view, &["/w/2", "/w/3"]).await;
     eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
-    fails(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
+    expect_error(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
     ours.close().await.expect("close");
-    fails(ErrorKind::Closed, view.wait_synced(5).await);
+    expect_error(ErrorKind::Closed, view.wait_synced(5).await);
     assert_eq!(view.len(), 2);
 }
 
@@ -87,7 +87,7 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
         let error = kv.wait_for("/ready", timeout).await.expect_err("it does not exist");
         assert_eq!((error.kind(), error.key()), (ErrorKind::DeadlineExceeded, Some("/ready")), "{error}");
     }
-    let lease = ours.lease(LONG).await.expect("lease");
+    let lease = ours.lease(LONG_TTL).await.expect("lease");
     let creating = async {
         eventually(WAIT_TIMEOUT, "the watch", async || (!ours.status().watches.is_empty()).then_some(())).await;
         join_all((0..10).map(|n| kv.put_if_absent("/ready", n.to_string(), lease.id()))).await
@@ -98,14 +98,14 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
     assert_eq!((revisions, awaited.lease), (vec![awaited.mod_revision], lease.id()));
     assert_eq!(kv.wait_for("/ready", WAIT_TIMEOUT).await.expect("it exists"), awaited);
     let (closed, _) = tokio::join!(kv.wait_for("/never", Duration::MAX), ours.close());
-    fails(ErrorKind::Closed, closed);
+    expect_error(ErrorKind::Closed, closed);
 }
 
 #[tokio::test]
 async fn waiting_for_keys_without_permission_fails() {
     let server = Server::restricted().await;
     let kv = client_of_user(&server).await.kv();
-    fails(ErrorKind::PermissionDenied, kv.wait_for("/foreign", WAIT_TIMEOUT).await);
-    fails(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);
-    assert_eq!(kv.publish("/foreign", "", LONG).await.expect_err("denied").kind(), ErrorKind::PermissionDenied);
+    expect_error(ErrorKind::PermissionDenied, kv.wait_for("/foreign", WAIT_TIMEOUT).await);
+    expect_error(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);
+    assert_eq!(kv.publish("/foreign", "", LONG_TTL).await.expect_err("denied").kind(), ErrorKind::PermissionDenied);
 }

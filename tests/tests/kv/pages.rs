@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
-use crate::fixtures::{fails, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, names, server_and_client, with_keys};
 
 /// Reads all pages and returns them. After each one, writes a key between the others.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {
@@ -62,12 +62,12 @@ async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range
     for order in [Order::OldestCreated, Order::NewestCreated] {
         let sorted = range.clone().descending().order(order);
         let page = client.kv().list(sorted.clone()).await.expect("list");
-        let error = fails(ErrorKind::InvalidArgument, sorted.next_page(&page));
+        let error = expect_error(ErrorKind::InvalidArgument, sorted.next_page(&page));
         assert!(error.to_string().contains("order: "), "{error}");
     }
     let page = client.kv().list(range).await.expect("list");
     for other in [Range::prefix("/b"), Range::key("/b"), Range::between("/0", "/a")] {
-        let error = fails(ErrorKind::InvalidArgument, other.next_page(&page));
+        let error = expect_error(ErrorKind::InvalidArgument, other.next_page(&page));
         assert!(error.to_string().contains("page: "), "{error}");
     }
 }

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::fixtures::{WAIT_TIMEOUT, fails, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, expect_error, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {
@@ -17,8 +17,8 @@ async fn a_put_returns_the_key_as_it_was_before() {
     assert_eq!(changed.prev_kv, before);
     let now = kv.get("/k").await.expect("get").expect("there");
     assert_eq!((now.value, now.lease, now.mod_revision), (b"two".to_vec(), lease, changed.revision));
-    fails(ErrorKind::NotFound, kv.put_with_prev("/k", "three", 12345).await);
-    fails(ErrorKind::InvalidArgument, kv.put_with_prev("", "v", 0).await);
+    expect_error(ErrorKind::NotFound, kv.put_with_prev("/k", "three", 12345).await);
+    expect_error(ErrorKind::InvalidArgument, kv.put_with_prev("", "v", 0).await);
 }
 
 #[tokio::test]
@@ -32,7 +32,7 @@ async fn a_delete_returns_the_deleted_keys_with_their_values() {
     let left = kv.list(Range::prefix("/")).await.expect("list");
     assert_eq!((names(&left), left.revision), (vec!["/b"], deleted.revision));
     assert_eq!(kv.delete_with_prev("/a/1").await.expect("delete").kvs, [], "it was gone");
-    fails(ErrorKind::InvalidArgument, kv.delete_with_prev(Range::prefix("/").limit(1)).await);
+    expect_error(ErrorKind::InvalidArgument, kv.delete_with_prev(Range::prefix("/").limit(1)).await);
     assert_eq!(kv.list(Range::prefix("/")).await.expect("list").count, 1);
 }
 

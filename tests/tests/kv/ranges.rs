@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Order, Range};
 
-use crate::fixtures::{fails, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, names, server_and_client, with_keys};
 
 #[tokio::test]
 async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {
@@ -82,7 +82,7 @@ async fn an_old_revision_is_read_as_it_was_until_it_is_compacted() {
 
     server.client().await.kv_client().compact(second, None).await.expect("compact");
     assert_eq!(at(second).await.expect("the compacted revision itself stays").kvs[0].value, b"two");
-    let error = fails(ErrorKind::Compacted, at(first).await);
+    let error = expect_error(ErrorKind::Compacted, at(first).await);
     assert_eq!((error.op(), error.key()), ("kv.list", Some("/k")));
-    fails(ErrorKind::InvalidArgument, at(now + 1000).await);
+    expect_error(ErrorKind::InvalidArgument, at(now + 1000).await);
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Kv, Op, OpResult, Range, Txn};
 
-use crate::fixtures::{client_of, fails, server_and_client, with_keys};
+use crate::fixtures::{client_of, expect_error, server_and_client, with_keys};
 
 /// Whether a condition holds, according to etcd.
 async fn holds(kv: &Kv, compare: Compare) -> bool {
@@ -117,13 +117,13 @@ async fn a_guarded_transaction_succeeds_while_its_lock_is_held_and_fails_with_lo
 
     lock.unlock().await.expect("unlock");
     let version = kv.get("/data").await.expect("get").expect("there").version;
-    let error = fails(ErrorKind::Lost, kv.commit(guarded()).await);
+    let error = expect_error(ErrorKind::Lost, kv.commit(guarded()).await);
     assert_eq!(error.op(), "kv.commit");
     assert_eq!(kv.get("/data").await.expect("get").expect("there").version, version, "nothing was written");
     let with_alternative = guarded().otherwise(Op::get("/data"));
     assert!(!kv.commit(with_alternative).await.expect("there was something to do otherwise").succeeded);
     let next = client.lock("k", Duration::from_secs(30)).await.expect("lock");
-    fails(ErrorKind::Lost, kv.commit(guarded()).await);
+    expect_error(ErrorKind::Lost, kv.commit(guarded()).await);
     assert!(kv.commit(Txn::new().guarded_by(&next).then(Op::put("/data", "v"))).await.expect("commit").succeeded);
 }
 
@@ -133,13 +133,13 @@ async fn a_transaction_that_etcd_refuses_is_an_invalid_argument_and_changes_noth
     let kv = client.kv();
     let before = kv.put("/k", "v").await.expect("put");
     let twice = Txn::new().then(Op::put("/twice", "1")).then(Op::put("/twice", "2"));
-    fails(ErrorKind::InvalidArgument, kv.commit(twice).await);
+    expect_error(ErrorKind::InvalidArgument, kv.commit(twice).await);
     let nested = Txn::new().then(Op::put("/twice", "1")).then(Op::Txn(Txn::new().then(Op::put("/twice", "2"))));
-    fails(ErrorKind::InvalidArgument, kv.commit(nested).await);
+    expect_error(ErrorKind::InvalidArgument, kv.commit(nested).await);
     let ops = |count| (0..count).fold(Txn::new(), |txn, n| txn.then(Op::put(format!("/many/{n}"), "v")));
-    fails(ErrorKind::InvalidArgument, kv.commit(ops(129)).await);
+    expect_error(ErrorKind::InvalidArgument, kv.commit(ops(129)).await);
     let dead = Txn::new().then(Op::put("/x", "v")).then(Op::put_under("/y", "v", 12345));
-    fails(ErrorKind::NotFound, kv.commit(dead).await);
+    expect_error(ErrorKind::NotFound, kv.commit(dead).await);
     assert_eq!(kv.list(Range::prefix("/")).await.expect("list").revision, before, "nothing was written");
     assert!(kv.commit(ops(128)).await.expect("the most that is allowed").succeeded);
     assert_eq!(kv.list(Range::prefix("/many/").count_only()).await.expect("list").count, 128);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Cluster;
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, ask, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, send, programs};
 
 const TTL: Duration = Duration::from_secs(20);
 const TURNS: usize = 20;
@@ -22,11 +22,11 @@ async fn programs_in_every_language_at_different_members_lose_no_update() {
     }
     for agent in &mut agents {
         let ttl_ms = TTL.as_millis() as u64;
-        ask(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": "/counter", "turns": TURNS}));
+        send(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": "/counter", "turns": TURNS}));
     }
     for agent in &mut agents {
         agent.expect("counted", Duration::from_secs(180)).await;
-        ask(agent, json!({"do": "close"}));
+        send(agent, json!({"do": "close"}));
         agent.expect("closed", WAIT_TIMEOUT).await;
         assert!(agent.wait(WAIT_TIMEOUT).await.success());
     }

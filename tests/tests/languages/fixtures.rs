@@ -33,18 +33,18 @@ pub(crate) async fn agent(program: &Program, prefix: &str, endpoints: &[String])
 }
 
 /// Gives an agent a command.
-pub(crate) fn ask(agent: &mut Agent, command: Value) {
+pub(crate) fn send(agent: &mut Agent, command: Value) {
     agent.send(&command).expect("the agent listens");
 }
 
 /// Asks an agent to acquire the lock `k`.
-pub(crate) fn ask_lock(agent: &mut Agent, ttl: Duration) {
-    ask(agent, json!({"do": "lock", "key": "k", "ttl_ms": ttl.as_millis() as u64}));
+pub(crate) fn send_lock(agent: &mut Agent, ttl: Duration) {
+    send(agent, json!({"do": "lock", "key": "k", "ttl_ms": ttl.as_millis() as u64}));
 }
 
 /// Whether an agent reports that it holds its lock.
 pub(crate) async fn is_held(holder: &mut Agent) -> bool {
-    ask(holder, json!({"do": "is_held"}));
+    send(holder, json!({"do": "is_held"}));
     reports_held(&holder.expect("held", WAIT_TIMEOUT).await)
 }
 

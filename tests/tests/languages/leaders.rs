@@ -10,7 +10,7 @@ use etcd_client::{GetOptions, SortOrder, SortTarget};
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::agents::Program;
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::history::{History, Pair};
+use gocore_etcd_tests::history::{History, TokenAndIdentity};
 use gocore_etcd_tests::{Agent, Cluster, Etcd, Proxy, eventually, not_checked, seed};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
@@ -20,10 +20,10 @@ use crate::fixtures::{agent, programs};
 const TTL: Duration = Duration::from_secs(2);
 /// How long it may take until a candidate leads. It allows for a TTL, an election among etcd's members, which restarts
 /// the TTL of every lease, and a busy machine.
-const LATEST: Duration = Duration::from_secs(40);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(40);
 /// The timeout until an observer knows everything after its network works again. The maximum pause between two attempts
 /// is 2 s, and the rest is for busy machines.
-const RECONNECTED: Duration = Duration::from_secs(5);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const QUEUE: &str = "/go-core/elections/k/";
 const JOURNAL: &str = "/journal";
 
@@ -101,7 +101,7 @@ impl ClaimedTerms {
 }
 
 /// Collects what an observer sees.
-fn observing(client: &Client) -> Arc<Mutex<Vec<Pair>>> {
+fn spawn_observer(client: &Client) -> Arc<Mutex<Vec<TokenAndIdentity>>> {
     let mut observation = client.observe("k").expect("observe");
     let seen = Arc::new(Mutex::new(Vec::new()));
     let all = seen.clone();
@@ -114,9 +114,9 @@ fn observing(client: &Client) -> Arc<Mutex<Vec<Pair>>> {
 }
 
 /// The candidate that leads, read with a plain client from any member that answers.
-async fn leading(etcd: &[etcd_client::Client], candidates: &[Candidate]) -> usize {
+async fn current_leader(etcd: &[etcd_client::Client], candidates: &[Candidate]) -> usize {
     let first = || GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend).with_limit(1);
-    eventually(LATEST, "somebody leads", async || {
+    eventually(ELECTION_TIMEOUT, "somebody leads", async || {
         for etcd in etcd {
             let found = timeout(Duration::from_secs(1), etcd.kv_client().get(QUEUE, Some(first()))).await;
             let Ok(Ok(found)) = found else { continue };
@@ -139,7 +139,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
     }
     let network: Vec<_> = cluster.addresses().into_iter().map(Proxy::start).collect();
     let observer = client(network.iter().map(Proxy::endpoint)).await;
-    let seen = observing(&observer);
+    let seen = spawn_observer(&observer);
     let mut candidates = Vec::new();
     for program in programs() {
         candidates.push(Candidate::begin(&cluster, program, 0).await);
@@ -152,25 +152,25 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
             rng.shuffle(&mut next_faults);
         }
         let fault = next_faults.pop().expect("a fault");
-        let leader = leading(&etcd, &candidates).await;
+        let leader = current_leader(&etcd, &candidates).await;
         sleep(TTL.mul_f64(rng.f64() / 2.0)).await;
-        let (member, lasting) = (rng.usize(..3), TTL.mul_f64(0.3 + 1.3 * rng.f64()));
-        println!("round {round}: {fault:?} for {lasting:?}; {} leads, member {member}", candidates[leader].identity);
+        let (member, duration) = (rng.usize(..3), TTL.mul_f64(0.3 + 1.3 * rng.f64()));
+        println!("round {round}: {fault:?} for {duration:?}; {} leads, member {member}", candidates[leader].identity);
         match fault {
             Fault::FreezeLeadingMember => {
                 let member = cluster.leader().await;
                 cluster.freeze(member);
-                sleep(lasting).await;
+                sleep(duration).await;
                 cluster.thaw(member);
             }
             Fault::IsolateMember => {
                 cluster.isolate(member);
-                sleep(lasting).await;
+                sleep(duration).await;
                 cluster.heal(member);
             }
             Fault::StopProcess => {
                 candidates[leader].agent.freeze();
-                sleep(lasting * 2).await;
+                sleep(duration * 2).await;
                 candidates[leader].agent.thaw();
             }
             Fault::KillProcess => {
@@ -180,12 +180,12 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
             }
             Fault::BlackHoleProcess => {
                 candidates[leader].proxies.iter().for_each(Proxy::black_hole);
-                sleep(lasting * 2).await;
+                sleep(duration * 2).await;
                 candidates[leader].proxies.iter().for_each(Proxy::pass);
             }
             Fault::CutObserver => {
                 network.iter().for_each(Proxy::cut);
-                sleep(lasting).await;
+                sleep(duration).await;
                 network.iter().for_each(Proxy::pass);
             }
         }
@@ -194,21 +194,21 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
         }
     }
 
-    leading(&etcd, &candidates).await;
+    current_leader(&etcd, &candidates).await;
     for candidate in &mut candidates {
         candidate.agent.kill();
         claimed_terms.take(candidate).await;
     }
     // This leader marks the end of the history. It leads when the leases of the killed processes have expired.
-    let marker = timeout(LATEST, observer.campaign("k", "marker#1", TTL)).await.expect("soon").expect("campaign");
+    let marker = timeout(ELECTION_TIMEOUT, observer.campaign("k", "marker#1", TTL)).await.expect("soon").expect("campaign");
     let end = [Some((marker.token(), "marker#1".to_owned())), None];
     marker.resign().await.expect("resign");
     let ended = async || seen.lock().expect("not poisoned").ends_with(&end).then_some(());
-    eventually(RECONNECTED, "the observer sees the last leader come and go", ended).await;
+    eventually(RECONNECT_TIMEOUT, "the observer sees the last leader come and go", ended).await;
     let history = History::replay(&etcd[0], QUEUE, JOURNAL).await;
     let missed = history.verify("the observer", &seen.lock().expect("not poisoned"));
     // A watch that resumes on a member that lags behind the previous one starts again with a snapshot.
-    assert!(missed <= history.led.len() / 4, "the observer has missed {missed}");
+    assert!(missed <= history.leaders.len() / 4, "the observer has missed {missed}");
     verify(&history, &claimed_terms);
 }
 
@@ -221,7 +221,7 @@ fn verify(history: &History, claimed_terms: &ClaimedTerms) {
         "{} leaderships, {} guarded writes, {} states",
         claimed_terms.0.len(),
         history.journal.len(),
-        history.led.len()
+        history.leaders.len()
     );
     if !Etcd::find().has_lease_fixes() {
         return not_checked("leaders", "this etcd lacks the lease fixes");

@@ -6,30 +6,30 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gocore_etcd_tests::agents::Program;
-use gocore_etcd_tests::fixtures::{at, deletion};
+use gocore_etcd_tests::fixtures::{event_time, watch_deletion};
 use gocore_etcd_tests::{Agent, Etcd, Proxy, Server, clock, not_checked, seed};
 use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, ask, ask_lock, is_held, programs, reports_held};
+use crate::fixtures::{WAIT_TIMEOUT, agent, send, send_lock, is_held, programs, reports_held};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The timeout until the server has deleted the lock's key, on a busy machine.
-const LATEST: Duration = Duration::from_secs(30);
+const EXPIRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A process that holds a lock below its own prefix, and the task that sees the deletion of the lock's key.
 async fn holder(program: &Program, endpoint: String, server: &Server) -> (Agent, JoinHandle<Duration>) {
     let prefix = format!("/{}", program.language.name());
-    let deleted = deletion(&server.client().await, &format!("{prefix}/locks/")).await;
+    let deleted = watch_deletion(&server.client().await, &format!("{prefix}/locks/")).await;
     let mut holder = agent(program, &prefix, &[endpoint]).await;
-    ask_lock(&mut holder, TTL);
+    send_lock(&mut holder, TTL);
     holder.expect("acquired", WAIT_TIMEOUT).await;
     (holder, deleted)
 }
 
 async fn deleted_at(deleted: JoinHandle<Duration>) -> Duration {
-    timeout(LATEST, deleted).await.expect("deleted in time").expect("the observer continues")
+    timeout(EXPIRY_TIMEOUT, deleted).await.expect("deleted in time").expect("the observer continues")
 }
 
 #[tokio::test]
@@ -44,7 +44,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
         sleep(moment).await;
         let fault = clock::boottime();
         proxy.black_hole();
-        let lost = at(&holder.expect("lost", LATEST).await);
+        let lost = event_time(&holder.expect("lost", EXPIRY_TIMEOUT).await);
         let deleted = deleted_at(deleted).await;
         assert!(!is_held(&mut holder).await, "{:?}: what is lost stays lost", program.language);
         println!("{:?}: fault at {fault:.2?}, lost at {lost:.2?}, deleted at {deleted:.2?}", program.language);
@@ -68,7 +68,7 @@ async fn a_holder_that_was_stopped_for_its_ttl_reports_the_loss_at_once() {
         assert!(is_held(&mut holder).await, "{:?}: nothing has happened yet", program.language);
         holder.freeze();
         deleted_at(deleted).await;
-        ask(&mut holder, json!({"do": "is_held"}));
+        send(&mut holder, json!({"do": "is_held"}));
         holder.thaw();
         assert!(
             !reports_held(&holder.expect("held", WAIT_TIMEOUT).await),
@@ -76,7 +76,7 @@ async fn a_holder_that_was_stopped_for_its_ttl_reports_the_loss_at_once() {
             program.language
         );
         holder.expect("lost", WAIT_TIMEOUT).await;
-        ask(&mut holder, json!({"do": "put", "key": "/data", "value": "stale"}));
+        send(&mut holder, json!({"do": "put", "key": "/data", "value": "stale"}));
         assert_eq!(holder.expect("failed", WAIT_TIMEOUT).await.body["kind"], "Lost", "{:?}", program.language);
     }))
     .await;

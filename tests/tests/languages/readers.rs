@@ -4,18 +4,18 @@ use std::time::Duration;
 
 use gocore_etcd_tests::agents::{Built, Language, Programs};
 use gocore_etcd_tests::c::built_for_tests;
-use gocore_etcd_tests::fixtures::{at, keys};
+use gocore_etcd_tests::fixtures::{event_time, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, ask, ask_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, send, send_lock, programs};
 
 const TTL: Duration = Duration::from_secs(60);
 
 /// Tells the agent to unlock. Returns the time just before the release.
 async fn unlock(agent: &mut Agent) -> Duration {
     let before = clock::boottime();
-    ask(agent, json!({"do": "unlock"}));
+    send(agent, json!({"do": "unlock"}));
     agent.expect("unlocked", WAIT_TIMEOUT).await;
     before
 }
@@ -37,25 +37,25 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
         readers.push(agent(program, "/go-core", &endpoints).await);
     }
 
-    ask_lock(&mut writer, TTL);
+    send_lock(&mut writer, TTL);
     writer.expect("acquired", WAIT_TIMEOUT).await;
     for (earlier, reader) in readers.iter_mut().enumerate() {
-        ask(reader, json!({"do": "lock", "key": "k", "ttl_ms": TTL.as_millis() as u64, "shared": 1}));
+        send(reader, json!({"do": "lock", "key": "k", "ttl_ms": TTL.as_millis() as u64, "shared": 1}));
         until_contenders(earlier + 2).await;
     }
     let mut released = unlock(&mut writer).await;
     for reader in &mut readers {
         assert!(
-            at(&reader.expect("acquired", WAIT_TIMEOUT).await) > released,
+            event_time(&reader.expect("acquired", WAIT_TIMEOUT).await) > released,
             "a reader held the lock beside the writer"
         );
     }
 
-    ask_lock(&mut writer, TTL);
+    send_lock(&mut writer, TTL);
     until_contenders(readers.len() + 1).await;
     // The writer's predecessor leaves first.
     for reader in readers.iter_mut().rev() {
         released = unlock(reader).await;
     }
-    assert!(at(&writer.expect("acquired", WAIT_TIMEOUT).await) > released, "the writer held the lock beside a reader");
+    assert!(event_time(&writer.expect("acquired", WAIT_TIMEOUT).await) > released, "the writer held the lock beside a reader");
 }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::fixtures::granted;
+use gocore_etcd_tests::fixtures::granted_ttl;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, ask_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, send_lock, programs};
 
 #[tokio::test]
 async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
@@ -14,8 +14,8 @@ async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {
     for program in programs() {
         let (prefix, endpoint) = (format!("/{}", program.language.name()), server.endpoint());
         let mut agent = agent(program, &prefix, &[format!(" {endpoint}/ , {endpoint}")]).await;
-        ask_lock(&mut agent, Duration::ZERO);
+        send_lock(&mut agent, Duration::ZERO);
         agent.expect("acquired", WAIT_TIMEOUT).await;
-        assert_eq!(granted(&etcd, &format!("{prefix}/locks/")).await, Duration::from_secs(30), "{prefix}");
+        assert_eq!(granted_ttl(&etcd, &format!("{prefix}/locks/")).await, Duration::from_secs(30), "{prefix}");
     }
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::lock::DEFAULT_LOCK_TTL;
 use gocore_etcd_core::{Error, ErrorKind, Op, PutOptions, Range, Txn};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::granted;
+use gocore_etcd_tests::fixtures::granted_ttl;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of};
@@ -45,12 +45,12 @@ async fn the_default_ttl_is_30_s_for_a_lock_and_15_s_for_a_candidate() {
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let _candidacy = client.candidacy("background", "me", Duration::ZERO).expect("candidacy");
     Kind::Election.until_contenders(&etcd, "background", 1).await;
-    assert_eq!(granted(&etcd, &Kind::Election.queue("background")).await, Duration::from_secs(15));
+    assert_eq!(granted_ttl(&etcd, &Kind::Election.queue("background")).await, Duration::from_secs(15));
     for (kind, default) in [(Kind::Lock, 30), (Kind::Election, 15)] {
         let _owned = kind.acquire(&client, "k", Duration::ZERO).await.expect("free");
         let _tried = kind.try_acquire(&client, "tried", Duration::ZERO).await.expect("try").expect("free");
         for key in ["k", "tried"] {
-            assert_eq!(granted(&etcd, &kind.queue(key)).await, Duration::from_secs(default));
+            assert_eq!(granted_ttl(&etcd, &kind.queue(key)).await, Duration::from_secs(default));
         }
     }
     assert_eq!((DEFAULT_LOCK_TTL.as_secs(), DEFAULT_ELECTION_TTL.as_secs()), (30, 15));

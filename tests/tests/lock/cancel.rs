@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::fixtures::{dropped_at_every_await, polled};
+use gocore_etcd_tests::fixtures::{dropped_at_every_await, poll_at_most};
 
 use crate::fixtures::{SHORT_WAIT, client_of};
 use crate::kinds::for_both;
@@ -27,7 +27,7 @@ async fn an_attempt_or_a_waiter_dropped_at_any_await_leaves_nothing_behind() {
 
         let held = kind.acquire(&other, "held", TTL).await.expect("free");
         for polls in 0..8 {
-            let waited = polled(kind.acquire(&warm, "held", TTL), polls, SHORT_WAIT).await;
+            let waited = poll_at_most(kind.acquire(&warm, "held", TTL), polls, SHORT_WAIT).await;
             assert!(waited.is_none(), "it is held by another");
             kind.until_contenders(&etcd, "held", 1).await;
         }
@@ -43,14 +43,14 @@ async fn a_release_dropped_at_any_await_is_finished_in_the_background() {
     for_both(async |kind| {
         for polls in 0..6 {
             let owned = kind.acquire(&warm, "k", TTL).await.expect("free");
-            let released = polled(owned.release(), polls, SHORT_WAIT).await;
+            let released = poll_at_most(owned.release(), polls, SHORT_WAIT).await;
             assert!(polls == 0 || !owned.is_held(), "from the beginning of the call on it is not held");
             drop(owned);
             kind.until_contenders(&etcd, "k", 0).await;
             released.unwrap_or(Ok(())).expect("release");
 
             let owned = kind.acquire(&warm, "k", TTL).await.expect("free");
-            drop(polled(owned.release(), polls, SHORT_WAIT).await);
+            drop(poll_at_most(owned.release(), polls, SHORT_WAIT).await);
             if polls > 0 {
                 // The key is deleted although `release` is not called again and `owned` is not dropped.
                 kind.until_contenders(&etcd, "k", 0).await;

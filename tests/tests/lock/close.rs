@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind, LossReason};
 use gocore_etcd_tests::Server;
 
 use crate::fixtures::client_of;
-use crate::kinds::{Owned, for_both, outcome};
+use crate::kinds::{Ownership, for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -17,9 +17,9 @@ async fn closing_a_client_releases_everything_at_once_and_later_calls_fail_with_
     for_both(async |kind| {
         let ours = client_of(&server).await;
         let held = kind.acquire(&ours, "k", TTL).await.expect("free");
-        let waiter = kind.waiting(&ours, "k", TTL);
+        let waiter = kind.spawn_acquire(&ours, "k", TTL);
         kind.until_contenders(&etcd, "k", 2).await;
-        let next = kind.waiting(&other, "k", TTL);
+        let next = kind.spawn_acquire(&other, "k", TTL);
         kind.until_contenders(&etcd, "k", 3).await;
         ours.close().await.expect("close");
         assert!(!held.is_held());
@@ -29,7 +29,7 @@ async fn closing_a_client_releases_everything_at_once_and_later_calls_fail_with_
         assert!(outcome(next).await.expect("its turn, long before a TTL").is_held());
         closed(held.release().await.expect_err("release"));
         closed(held.put("k", "v").await.expect_err("put"));
-        if let Owned::Leadership(leadership) = held {
+        if let Ownership::Leadership(leadership) = held {
             closed(leadership.proclaim("x").await.expect_err("proclaim"));
             closed(leadership.leader().await.expect_err("leader"));
             closed(leadership.observe().expect_err("observe"));

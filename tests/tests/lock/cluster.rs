@@ -21,7 +21,7 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     for kind in KINDS {
         let owned = kind.acquire(&holder, "k", TTL).await.expect("free");
         all.push((owned.token(), owned));
-        waiters.push(kind.waiting(&queued, "k", TTL));
+        waiters.push(kind.spawn_acquire(&queued, "k", TTL));
         kind.until_contenders(&cluster.client(0).await, "k", 2).await;
     }
     let all_own = async || {
@@ -78,7 +78,7 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let (watched, before) = (metrics(leader).await.watchers(), metrics(lagging).await);
 
     cluster.isolate(lagging);
-    let waiter = Kind::Lock.waiting(&queued, "k", TTL);
+    let waiter = Kind::Lock.spawn_acquire(&queued, "k", TTL);
     Kind::Lock.until_contenders(&etcd, "k", 2).await;
     let watches = async || (metrics(leader).await.watchers() > watched).then_some(());
     eventually(WAIT_TIMEOUT, "it watches its predecessor", watches).await;

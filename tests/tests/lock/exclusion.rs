@@ -25,7 +25,7 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_tokens_and_skip_
         let mut queue = Vec::new();
         // Each client queues twice, interleaved. Its second contender has another name in the same session.
         for n in 0..2 * CLIENTS {
-            queue.push(kind.waiting(&clients[n % CLIENTS], "k", TTL));
+            queue.push(kind.spawn_acquire(&clients[n % CLIENTS], "k", TTL));
             kind.until_contenders(&etcd, "k", n + 2).await;
         }
         for gives_up in [4, 3, 0] {

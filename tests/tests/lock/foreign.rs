@@ -32,7 +32,7 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
             timeout(WAIT_TIMEOUT, kind.acquire(&ours, "jobs", TTL)).await.expect("waits for none").expect("free");
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
         assert!(longer.is_held());
-        let waiter = kind.waiting(&ours, "jobs", TTL);
+        let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
         // A newer key of a longer name may come between the waiter and its predecessor.
         put(&etcd, format!("{queue}1/newer"), "", 0).await;
         owned.release().await.expect("release");
@@ -70,7 +70,7 @@ async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contende
         let name = format!("{}{lease:x}", kind.queue("jobs"));
         put(&etcd, name.as_str(), "squatter", 0).await;
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
-        let waiter = kind.waiting(&ours, "jobs", TTL);
+        let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
         kind.until_contenders(&etcd, "jobs", 2).await;
         assert!(!waiter.is_finished());
         etcd.kv_client().delete(name.as_str(), None).await.expect("delete");
@@ -89,7 +89,7 @@ async fn a_value_put_over_our_key_changes_nothing() {
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {
         let owned = kind.acquire(&ours, "k", TTL).await.expect("free");
-        let waiter = kind.waiting(&ours, "k", TTL);
+        let waiter = kind.spawn_acquire(&ours, "k", TTL);
         kind.until_contenders(&etcd, "k", 2).await;
         // Without a lease, the key would outlive the session, but the release deletes it by its create revision.
         put(&etcd, kind.contenders(&etcd, "k").await[0].as_str(), "overwritten", 0).await;

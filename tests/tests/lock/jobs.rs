@@ -144,7 +144,7 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     proxy.delay(Duration::from_millis(400));
     let (run, ()) = tokio::join!(once(&ours, due(1)), lose_answer_at(JobState::Running));
     let run = run.expect("it finds its own claim");
-    proxy.hold_answers();
+    proxy.hold_responses();
     let (finished, ()) = tokio::join!(timeout(WAIT_TIMEOUT, run.finish()), lose_answer_at(JobState::Succeeded));
     finished.expect("in time").expect("it finds its own result");
     assert_eq!((run.attempt(), Kind::Lock.contenders(&etcd, "job").await.len()), (1, 0));

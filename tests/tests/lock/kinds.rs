@@ -34,23 +34,23 @@ pub(crate) async fn for_both(test: impl AsyncFn(Kind)) {
 
 impl Kind {
     /// `Client::lock` or `Client::campaign`.
-    pub(crate) async fn acquire(self, client: &Client, key: &str, ttl: Duration) -> Result<Owned> {
+    pub(crate) async fn acquire(self, client: &Client, key: &str, ttl: Duration) -> Result<Ownership> {
         match self {
-            Kind::Lock => client.lock(key, ttl).await.map(Owned::Lock),
-            Kind::Election => client.campaign(key, "me", ttl).await.map(Owned::Leadership),
+            Kind::Lock => client.lock(key, ttl).await.map(Ownership::Lock),
+            Kind::Election => client.campaign(key, "me", ttl).await.map(Ownership::Leadership),
         }
     }
 
     /// `Client::try_lock` or `Client::try_campaign`.
-    pub(crate) async fn try_acquire(self, client: &Client, key: &str, ttl: Duration) -> Result<Option<Owned>> {
+    pub(crate) async fn try_acquire(self, client: &Client, key: &str, ttl: Duration) -> Result<Option<Ownership>> {
         match self {
-            Kind::Lock => Ok(client.try_lock(key, ttl).await?.map(Owned::Lock)),
-            Kind::Election => Ok(client.try_campaign(key, "me", ttl).await?.map(Owned::Leadership)),
+            Kind::Lock => Ok(client.try_lock(key, ttl).await?.map(Ownership::Lock)),
+            Kind::Election => Ok(client.try_campaign(key, "me", ttl).await?.map(Ownership::Leadership)),
         }
     }
 
     /// A task that calls [`Kind::acquire`].
-    pub(crate) fn waiting(self, client: &Client, key: &str, ttl: Duration) -> JoinHandle<Result<Owned>> {
+    pub(crate) fn spawn_acquire(self, client: &Client, key: &str, ttl: Duration) -> JoinHandle<Result<Ownership>> {
         let (client, key) = (client.clone(), key.to_owned());
         tokio::spawn(async move { self.acquire(&client, &key, ttl).await })
     }
@@ -81,13 +81,13 @@ impl Kind {
 }
 
 /// The result of a task that waits for its turn.
-pub(crate) async fn outcome(waiting: JoinHandle<Result<Owned>>) -> Result<Owned> {
+pub(crate) async fn outcome(waiting: JoinHandle<Result<Ownership>>) -> Result<Ownership> {
     timeout(WAIT_TIMEOUT, waiting).await.expect("the waiting ends").expect("no panic")
 }
 
 /// What a contender has acquired.
 #[derive(Debug)]
-pub(crate) enum Owned {
+pub(crate) enum Ownership {
     Lock(Lock),
     Leadership(Leadership),
 }
@@ -96,13 +96,13 @@ pub(crate) enum Owned {
 macro_rules! either {
     ($owned:expr, $it:ident => $result:expr) => {
         match $owned {
-            Owned::Lock($it) => $result,
-            Owned::Leadership($it) => $result,
+            Ownership::Lock($it) => $result,
+            Ownership::Leadership($it) => $result,
         }
     };
 }
 
-impl Owned {
+impl Ownership {
     pub(crate) fn key(&self) -> &str {
         either!(self, it => it.key())
     }
@@ -113,8 +113,8 @@ impl Owned {
 
     pub(crate) fn is_held(&self) -> bool {
         match self {
-            Owned::Lock(lock) => lock.is_held(),
-            Owned::Leadership(leadership) => leadership.is_leader(),
+            Ownership::Lock(lock) => lock.is_held(),
+            Ownership::Leadership(leadership) => leadership.is_leader(),
         }
     }
 
@@ -145,8 +145,8 @@ impl Owned {
     /// `Lock::unlock` or `Leadership::resign`.
     pub(crate) async fn release(&self) -> Result<()> {
         match self {
-            Owned::Lock(lock) => lock.unlock().await,
-            Owned::Leadership(leadership) => leadership.resign().await,
+            Ownership::Lock(lock) => lock.unlock().await,
+            Ownership::Leadership(leadership) => leadership.resign().await,
         }
     }
 }

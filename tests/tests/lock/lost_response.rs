@@ -13,7 +13,7 @@ use crate::kinds::{Kind, for_both, outcome};
 const TTL: Duration = Duration::from_secs(20);
 /// How long responses are held back: longer than the client waits for the response to a write before it finds out in
 /// another way what happened, and shorter than the request timeout.
-const SILENCE: Duration = Duration::from_secs(2);
+const RESPONSE_DELAY: Duration = Duration::from_secs(2);
 
 #[tokio::test]
 async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_no_contender() {
@@ -25,14 +25,14 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
         let neighbour = kind.acquire(&ours, "neighbour", TTL).await.expect("free");
         let released = kind.acquire(&ours, "released", TTL).await.expect("free");
 
-        proxy.hold_answers();
+        proxy.hold_responses();
         let releasing = tokio::spawn(async move { released.release().await });
-        let [acquires, gives_up] = ["free", "abandoned"].map(|key| kind.waiting(&ours, key, TTL));
+        let [acquires, gives_up] = ["free", "abandoned"].map(|key| kind.spawn_acquire(&ours, key, TTL));
         for (key, count) in [("released", 0), ("free", 1), ("abandoned", 1)] {
             kind.until_contenders(&etcd, key, count).await;
         }
         gives_up.abort();
-        sleep(SILENCE).await;
+        sleep(RESPONSE_DELAY).await;
         // The responses never arrive, because their connections are dropped.
         proxy.drop_connections();
         proxy.pass();
@@ -57,10 +57,10 @@ async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     let request = Duration::from_secs(3);
     let ours = with_short_timeout(&proxy, request).await;
     proxy.cut();
-    let first = Kind::Lock.waiting(&ours, "k", TTL);
+    let first = Kind::Lock.spawn_acquire(&ours, "k", TTL);
     // A fixed sleep, so that the second attempt joins a session that soon fails to begin.
     sleep(request / 2).await;
-    let second = Kind::Election.waiting(&ours, "k", TTL);
+    let second = Kind::Election.spawn_acquire(&ours, "k", TTL);
     outcome(first).await.expect_err("etcd was unavailable for its whole time");
     proxy.pass();
     assert!(outcome(second).await.expect("etcd is back within its time").is_held());
@@ -74,7 +74,7 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     let (before, now) = (server.metrics().await, async || server.metrics().await);
     // The session record arrives two delays after the grant, when its lease has expired.
     proxy.delay(Duration::from_millis(1600));
-    let attempt = Kind::Lock.waiting(&ours, "k", Duration::from_secs(2));
+    let attempt = Kind::Lock.spawn_acquire(&ours, "k", Duration::from_secs(2));
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());
     eventually(WAIT_TIMEOUT, "the record has come", put).await;
     proxy.pass();

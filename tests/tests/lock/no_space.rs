@@ -60,7 +60,7 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     let mut contending = Vec::new();
     for kind in KINDS {
         let owned = kind.acquire(&ours, "k", TTL).await.expect("free");
-        contending.push((kind, owned, kind.waiting(&other, "k", TTL)));
+        contending.push((kind, owned, kind.spawn_acquire(&other, "k", TTL)));
         kind.until_contenders(&etcd, "k", 2).await;
     }
     // A client of its own, so that so much data does not delay the renewals of the others.

@@ -13,22 +13,22 @@ use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, until_watched};
-use crate::kinds::{KINDS, Kind, Owned, for_both, outcome};
+use crate::kinds::{KINDS, Kind, Ownership, for_both, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);
 /// The guaranteed time. The fastest of several rounds must meet it, even on a busy machine.
-const GUARANTEED: Duration = Duration::from_millis(100);
+const MAX_DETECTION_TIME: Duration = Duration::from_millis(100);
 /// The timeout for each round, for busy machines.
-const AT_ONCE: Duration = Duration::from_secs(2);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns the time since
 /// `since`.
-async fn is_lost_at_once(what: &str, owned: &Owned, since: Instant) -> Duration {
-    let lost = timeout(AT_ONCE, owned.loss()).await;
+async fn is_lost_at_once(what: &str, owned: &Ownership, since: Instant) -> Duration {
+    let lost = timeout(SHORT_TIMEOUT, owned.loss()).await;
     let took = since.elapsed();
     println!("{what}: lost after {took:?}");
-    assert!(lost.unwrap_or_else(|_| panic!("{what}: not noticed within {AT_ONCE:?}")), "not released");
+    assert!(lost.unwrap_or_else(|_| panic!("{what}: not noticed within {SHORT_TIMEOUT:?}")), "not released");
     assert!(!owned.is_held());
     let lost = |result: Result<()>| assert_eq!(result.expect_err(what).kind(), ErrorKind::Lost);
     lost(owned.put("/data", "stale").await.map(drop));
@@ -40,7 +40,7 @@ async fn is_lost_at_once(what: &str, owned: &Owned, since: Instant) -> Duration 
 
 /// Acquires the lock or leadership. Tries again if the attempt used the session whose lease an operator has just
 /// revoked.
-async fn acquire_again(kind: Kind, client: &Client) -> Owned {
+async fn acquire_again(kind: Kind, client: &Client) -> Ownership {
     let acquire = async || match kind.acquire(client, "k", TTL).await {
         Err(error) if error.kind() == ErrorKind::Lost => None,
         other => Some(other.expect("free")),
@@ -56,7 +56,7 @@ async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_wi
         let ours = client_of(&server).await;
         let neighbour = kind.acquire(&ours, "neighbour", TTL).await.expect("free");
         for (what, watches) in [("key deleted", 3), ("lease revoked", 2)] {
-            let mut least = AT_ONCE;
+            let mut fastest = SHORT_TIMEOUT;
             // On a busy machine, more rounds are needed until one is undisturbed.
             for round in 0..30 {
                 let owned = acquire_again(kind, &ours).await;
@@ -71,12 +71,12 @@ async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_wi
                 } else {
                     etcd.lease_client().revoke(lease_of(&key)).await.expect("revoke");
                 }
-                least = least.min(is_lost_at_once(what, &owned, since).await);
-                if round > 0 && least < GUARANTEED {
+                fastest = fastest.min(is_lost_at_once(what, &owned, since).await);
+                if round > 0 && fastest < MAX_DETECTION_TIME {
                     break;
                 }
             }
-            assert!(least < GUARANTEED, "{kind:?}, {what}: {least:?}");
+            assert!(fastest < MAX_DETECTION_TIME, "{kind:?}, {what}: {fastest:?}");
             assert_eq!(neighbour.is_held(), what == "key deleted");
         }
         ours.close().await.expect("close");
@@ -90,11 +90,11 @@ async fn a_waiter_whose_lease_is_revoked_fails_at_once() {
     for_both(async |kind| {
         let queued = client_of(&server).await;
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
-        let waiter = kind.waiting(&queued, "k", TTL);
+        let waiter = kind.spawn_acquire(&queued, "k", TTL);
         kind.until_contenders(&etcd, "k", 2).await;
         let lease = lease_of(&kind.contenders(&etcd, "k").await[1]);
         etcd.lease_client().revoke(lease).await.expect("revoke");
-        let waited = timeout(AT_ONCE, waiter).await.expect("reported at once").expect("no panic");
+        let waited = timeout(SHORT_TIMEOUT, waiter).await.expect("reported at once").expect("no panic");
         assert_eq!(waited.expect_err("it has no place").kind(), ErrorKind::Lost);
         assert!(held.is_held());
     })
@@ -109,11 +109,11 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
     let mut contending = Vec::new();
     for kind in KINDS {
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
-        contending.push((kind, held, kind.waiting(&queued, "k", TTL)));
+        contending.push((kind, held, kind.spawn_acquire(&queued, "k", TTL)));
     }
     // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
     until_watched(&server, 6).await;
-    proxy.hold_answers();
+    proxy.hold_responses();
     for (kind, held, _) in &contending {
         // The waiter first gets the delete event of its predecessor, but its own key is deleted before it can check the
         // queue.

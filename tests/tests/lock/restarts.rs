@@ -18,7 +18,7 @@ async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_s
     for kind in KINDS {
         let kept = kind.acquire(&holder, "kept", TTL).await.expect("free");
         let released = kind.acquire(&holder, "released", TTL).await.expect("free");
-        let waiters = ["kept", "released"].map(|key| kind.waiting(&queued, key, TTL));
+        let waiters = ["kept", "released"].map(|key| kind.spawn_acquire(&queued, key, TTL));
         kind.until_contenders(&etcd, "kept", 2).await;
         kind.until_contenders(&etcd, "released", 2).await;
         before.push((kind, kept, released, waiters));
@@ -28,7 +28,7 @@ async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_s
     let mut during = Vec::new();
     for (kind, kept, released, waiters) in before {
         let releasing = tokio::spawn(async move { released.release().await });
-        during.push((kept, waiters, releasing, kind.waiting(&holder, "late", TTL)));
+        during.push((kept, waiters, releasing, kind.spawn_acquire(&holder, "late", TTL)));
     }
     // A fixed sleep, longer than an attempt waits for its first response, and shorter than the request timeout.
     sleep(Duration::from_secs(2)).await;
@@ -52,7 +52,7 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     let mut contending = Vec::new();
     for kind in KINDS {
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
-        contending.push((kind, held, kind.waiting(&queued, "k", TTL)));
+        contending.push((kind, held, kind.spawn_acquire(&queued, "k", TTL)));
     }
     // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
     until_watched(&server, 6).await;
@@ -63,7 +63,7 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
         held.release().await.expect("release");
         // From here on, the next contender of the same session can reuse the name of this key.
         drop(held);
-        waiting.push((waiter, kind.waiting(&holder, "k", TTL)));
+        waiting.push((waiter, kind.spawn_acquire(&holder, "k", TTL)));
         kind.until_contenders(&etcd, "k", 2).await;
         assert_eq!(kind.contenders(&etcd, "k").await[1], name, "the same name, now behind the waiter");
     }

@@ -8,18 +8,18 @@ use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, until_watched};
-use crate::kinds::{KINDS, Kind, Owned, outcome};
+use crate::kinds::{KINDS, Kind, Ownership, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);
 
 /// Acquires the lock or leadership as soon as etcd is available again.
-async fn acquired(kind: Kind, client: &Client, key: &str) -> Owned {
+async fn acquire_when_available(kind: Kind, client: &Client, key: &str) -> Ownership {
     let acquire = async || kind.acquire(client, key, TTL).await.ok();
     eventually(WAIT_TIMEOUT, &format!("{kind:?} {key} is free"), acquire).await
 }
 
-async fn is_lost(owned: &Owned) {
+async fn assert_lost(owned: &Ownership) {
     assert!(timeout(WAIT_TIMEOUT, owned.loss()).await.expect("it is noticed"), "not released");
     assert!(!owned.is_held());
     assert_eq!(owned.put("/data", "stale").await.expect_err("lost").kind(), ErrorKind::Lost);
@@ -44,13 +44,13 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     let mut waiters = Vec::new();
     for (kind, owned) in &mut contending {
         // The backup contains the session of `warm`, but not that of `cold` and of the waiter.
-        lost.push(acquired(*kind, &before, "warm").await);
-        lost.push(acquired(*kind, &after, "cold").await);
+        lost.push(acquire_when_available(*kind, &before, "warm").await);
+        lost.push(acquire_when_available(*kind, &after, "cold").await);
         for released in owned.drain(1..) {
             released.release().await.expect("release");
         }
-        lost.push(acquired(*kind, &before, "acquired again").await);
-        waiters.push(kind.waiting(&after, "kept", TTL));
+        lost.push(acquire_when_available(*kind, &before, "acquired again").await);
+        waiters.push(kind.spawn_acquire(&after, "kept", TTL));
     }
     // The watched keys are the records of both sessions, four keys of each kind, and the predecessors of the waiters.
     until_watched(&server, 2 + 2 * 4 + 2).await;
@@ -59,7 +59,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     server.restart().await;
     // The restored cluster contains the keys that were released, under a lease that is still renewed.
     for owned in lost.drain(..) {
-        is_lost(&owned).await;
+        assert_lost(&owned).await;
     }
     for waiter in waiters {
         assert_eq!(outcome(waiter).await.expect_err("its place is gone").kind(), ErrorKind::Lost);
@@ -67,7 +67,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     for (kind, owned) in contending {
         for key in ["released", "acquired again", "warm", "cold"] {
             for client in [&before, &after] {
-                acquired(kind, client, key).await.release().await.expect("release");
+                acquire_when_available(kind, client, key).await.release().await.expect("release");
             }
         }
         assert!(owned[0].is_held());

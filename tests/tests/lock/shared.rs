@@ -25,24 +25,24 @@ fn permit(limit: u32) -> LockOptions {
 
 type Waiter = JoinHandle<Result<Lock>>;
 
-fn waiting(client: &Client, options: LockOptions) -> Waiter {
+fn spawn_lock(client: &Client, options: LockOptions) -> Waiter {
     let client = client.clone();
     tokio::spawn(async move { client.lock_with("k", TTL, options).await })
 }
 
 /// Starts a waiter for the lock `k`, and returns when it is in the queue.
-async fn queued(client: &Client, etcd: &etcd_client::Client, options: LockOptions) -> Waiter {
+async fn enqueue(client: &Client, etcd: &etcd_client::Client, options: LockOptions) -> Waiter {
     let before = Kind::Lock.contenders(etcd, "k").await.len();
-    let waiter = waiting(client, options);
+    let waiter = spawn_lock(client, options);
     Kind::Lock.until_contenders(etcd, "k", before + 1).await;
     waiter
 }
 
-async fn acquired(waiter: Waiter) -> Lock {
+async fn until_acquired(waiter: Waiter) -> Lock {
     timeout(WAIT_TIMEOUT, waiter).await.expect("its turn comes").expect("no panic").expect("lock")
 }
 
-async fn still_waits(waiter: &Waiter) {
+async fn assert_still_waits(waiter: &Waiter) {
     sleep(SHORT_WAIT).await;
     assert!(!waiter.is_finished());
 }
@@ -57,21 +57,21 @@ async fn readers_hold_together_and_do_not_overtake_a_waiting_writer() {
     let (client, etcd) = (client_of(&server).await, server.client().await);
     for first_to_leave in 0..2 {
         let mut readers =
-            vec![acquired(waiting(&client, reader())).await, try_lock(&client, reader()).await.expect("shared")];
+            vec![until_acquired(spawn_lock(&client, reader())).await, try_lock(&client, reader()).await.expect("shared")];
         assert!(try_lock(&client, LockOptions::new()).await.is_none());
-        let writer = queued(&client, &etcd, LockOptions::new()).await;
+        let writer = enqueue(&client, &etcd, LockOptions::new()).await;
         assert!(try_lock(&client, reader()).await.is_none());
-        let late = [queued(&client, &etcd, reader()).await, queued(&client, &etcd, permit(3)).await];
+        let late = [enqueue(&client, &etcd, reader()).await, enqueue(&client, &etcd, permit(3)).await];
         readers.remove(first_to_leave).unlock().await.expect("unlock");
-        still_waits(&writer).await;
+        assert_still_waits(&writer).await;
         readers[0].put("/data", "read").await.expect("its guard holds");
         readers[0].unlock().await.expect("unlock");
-        let writer = acquired(writer).await;
-        still_waits(&late[0]).await;
+        let writer = until_acquired(writer).await;
+        assert_still_waits(&late[0]).await;
         assert!(!late[1].is_finished() && writer.token() > readers[0].token());
         writer.unlock().await.expect("unlock");
         let [a, b] = late;
-        for late in [acquired(a).await, acquired(b).await] {
+        for late in [until_acquired(a).await, until_acquired(b).await] {
             late.unlock().await.expect("unlock");
         }
     }
@@ -91,13 +91,13 @@ async fn the_next_waiter_gets_whichever_permit_is_released() {
         assert_eq!(holders.len(), limit as usize);
         let mut waiters = Vec::new();
         for _ in 0..5 {
-            waiters.push(queued(&client, &etcd, permit(limit)).await);
+            waiters.push(enqueue(&client, &etcd, permit(limit)).await);
         }
         waiters.remove(1).abort();
         for (leaves, waiter) in [2, 0, 1, limit as usize - 1].into_iter().zip(waiters) {
-            still_waits(&waiter).await;
+            assert_still_waits(&waiter).await;
             holders.remove(leaves).unlock().await.expect("unlock");
-            holders.push(acquired(waiter).await);
+            holders.push(until_acquired(waiter).await);
         }
         drop(holders);
         Kind::Lock.until_contenders(&etcd, "k", 0).await;
@@ -152,12 +152,12 @@ async fn every_foreign_contender_is_a_writer_and_keys_of_longer_names_are_ignore
             put(&etcd, format!("/go-core/locks/k/{longer}"), "", 0).await;
         }
         assert!(try_lock(&client, reader()).await.is_none() && try_lock(&client, permit(2)).await.is_none(), "{name}");
-        let waiters = [queued(&client, &etcd, permit(2)).await, queued(&client, &etcd, reader()).await];
-        still_waits(&waiters[0]).await;
+        let waiters = [enqueue(&client, &etcd, permit(2)).await, enqueue(&client, &etcd, reader()).await];
+        assert_still_waits(&waiters[0]).await;
         assert!(!waiters[1].is_finished());
         client.kv().delete(writer).await.expect("delete");
         for waiter in waiters {
-            acquired(waiter).await.unlock().await.expect("unlock");
+            until_acquired(waiter).await.unlock().await.expect("unlock");
         }
         client.kv().delete(Range::prefix("/go-core/locks/")).await.expect("delete");
     }
@@ -170,9 +170,9 @@ async fn a_holder_that_is_cut_off_has_lost_its_permit_before_the_next_gets_it() 
     let (cut_off, other, etcd) = (client([proxy.endpoint()]).await, client_of(&server).await, server.client().await);
     let lost = cut_off.lock_with("k", Duration::from_secs(3), permit(2)).await.expect("free");
     let kept = try_lock(&other, permit(2)).await.expect("the second");
-    let next = queued(&other, &etcd, permit(2)).await;
+    let next = enqueue(&other, &etcd, permit(2)).await;
     proxy.black_hole();
-    let _next = acquired(next).await;
+    let _next = until_acquired(next).await;
     assert_eq!((lost.loss_reason(), kept.is_held()), (Some(LossReason::Expired), true));
 }
 
@@ -182,17 +182,17 @@ async fn a_lost_response_takes_one_permit_and_a_cancelled_call_none() {
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     let _first = try_lock(&ours, permit(2)).await.expect("free");
-    proxy.hold_answers();
-    let second = queued(&ours, &etcd, permit(2)).await;
-    let third = queued(&ours, &etcd, permit(2)).await;
-    queued(&ours, &etcd, reader()).await.abort();
+    proxy.hold_responses();
+    let second = enqueue(&ours, &etcd, permit(2)).await;
+    let third = enqueue(&ours, &etcd, permit(2)).await;
+    enqueue(&ours, &etcd, reader()).await.abort();
     proxy.drop_connections();
     proxy.pass();
-    let second = acquired(second).await;
+    let second = until_acquired(second).await;
     Kind::Lock.until_contenders(&etcd, "k", 3).await;
-    still_waits(&third).await;
+    assert_still_waits(&third).await;
     second.unlock().await.expect("unlock");
-    acquired(third).await;
+    until_acquired(third).await;
 }
 
 #[tokio::test]
@@ -202,7 +202,7 @@ async fn contenders_are_listed_in_order_with_their_processes() {
     assert_eq!(client.contenders("k").await.expect("list"), []);
     let holders =
         [try_lock(&client, permit(2)).await.expect("free"), try_lock(&client, reader()).await.expect("shared")];
-    let _waiters = [queued(&client, &etcd, permit(2)).await, queued(&client, &etcd, permit(1)).await];
+    let _waiters = [enqueue(&client, &etcd, permit(2)).await, enqueue(&client, &etcd, permit(1)).await];
     put(&etcd, "/go-core/locks/k/~foreign", "no JSON", 0).await;
     let _longer = client.lock("k/longer", TTL).await.expect("lock");
     let _leadership = client.campaign("k", "me", TTL).await.expect("campaign");

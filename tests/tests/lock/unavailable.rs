@@ -39,7 +39,7 @@ async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_co
         }
         held.push(kind.acquire(&closing, "k", TTL).await.expect("free"));
         held.push(kind.acquire(&other, "of another", TTL).await.expect("free"));
-        waiting.push(kind.waiting(&closing, "of another", TTL));
+        waiting.push(kind.spawn_acquire(&closing, "of another", TTL));
         kind.until_contenders(&etcd, "of another", 2).await;
     }
     proxy.black_hole();

@@ -7,21 +7,21 @@ use std::collections::BTreeSet;
 
 use gocore_etcd_core::ErrorKind;
 
-use self::surface::{Form, place, read};
-use self::table::{Cell, Row, SURFACES, matches_pattern, missing};
+use self::surface::{Variant, read, workspace_path};
+use self::table::{Cell, Row, LANGUAGES, matches_pattern, missing};
 
 /// The public names of each language's API. Those of Python include the blocking and the asyncio package.
-fn surfaces() -> [BTreeSet<String>; 4] {
-    let python = surface::python(Form::Blocking).union(&surface::python(Form::Asyncio)).cloned().collect();
+fn apis() -> [BTreeSet<String>; 4] {
+    let python = surface::python(Variant::Blocking).union(&surface::python(Variant::Asyncio)).cloned().collect();
     let all = [surface::rust(), surface::c(), surface::cplusplus(), python];
-    for (names, surface) in all.iter().zip(SURFACES) {
+    for (names, surface) in all.iter().zip(LANGUAGES) {
         assert!(names.len() > 60, "{surface}: only {} names were found: {names:?}", names.len());
     }
     all
 }
 
 fn capabilities() -> Vec<Row> {
-    table::rows(&read(&place("docs/parity.md")), "capability")
+    table::rows(&read(&workspace_path("docs/parity.md")), "capability")
 }
 
 /// The names that asyncio takes from the blocking package, because they never wait.
@@ -29,14 +29,14 @@ const SHARED: [&str; 4] = ["Guard", "Range.next_page", "Subscription", "Subscrip
 
 /// The features that have a different form in each language.
 fn language_specific() -> Vec<Row> {
-    table::rows(&read(&place("docs/parity.md")), "different in each language")
+    table::rows(&read(&workspace_path("docs/parity.md")), "different in each language")
 }
 
 #[test]
 fn every_name_in_the_table_exists() {
-    let surfaces = surfaces();
+    let apis = apis();
     for row in capabilities() {
-        for ((cell, names), surface) in row.cells.iter().zip(&surfaces).zip(SURFACES) {
+        for ((cell, names), surface) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for name in cell.names() {
                 assert!(names.contains(name), "{}: {surface} has no {name}", row.about);
             }
@@ -45,21 +45,21 @@ fn every_name_in_the_table_exists() {
 }
 
 #[test]
-fn both_forms_of_python_have_what_the_table_names() {
-    for (form, names) in [Form::Blocking, Form::Asyncio].map(|form| (form, surface::python(form))) {
+fn both_variants_of_python_have_what_the_table_names() {
+    for (variant, names) in [Variant::Blocking, Variant::Asyncio].map(|variant| (variant, surface::python(variant))) {
         for row in capabilities() {
             for name in row.cells[3].names() {
                 let shared = SHARED.contains(&name.as_str());
-                assert!(shared || names.contains(name), "{}: {form:?} has no {name}", row.about);
+                assert!(shared || names.contains(name), "{}: {variant:?} has no {name}", row.about);
             }
         }
     }
 }
 
 #[test]
-fn every_public_name_of_every_surface_is_in_the_table() {
+fn every_public_name_of_every_language_is_in_the_table() {
     let (rows, own) = (capabilities(), language_specific());
-    for (at, (names, surface)) in surfaces().iter().zip(SURFACES).enumerate() {
+    for (at, (names, surface)) in apis().iter().zip(LANGUAGES).enumerate() {
         let missing = missing(names, at, &rows, &own);
         assert!(missing.is_empty(), "{surface} has, and docs/parity.md has not: {missing:?}");
     }
@@ -67,10 +67,10 @@ fn every_public_name_of_every_surface_is_in_the_table() {
 
 #[test]
 fn language_specific_features_exist_and_have_a_reason() {
-    let surfaces = surfaces();
+    let apis = apis();
     for row in language_specific() {
         assert!(row.why.is_some(), "{}: why?", row.about);
-        for ((cell, names), surface) in row.cells.iter().zip(&surfaces).zip(SURFACES) {
+        for ((cell, names), surface) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for pattern in cell.names() {
                 assert!(
                     names.iter().any(|name| matches_pattern(pattern, name)),
@@ -84,11 +84,11 @@ fn language_specific_features_exist_and_have_a_reason() {
 
 #[test]
 fn a_cell_has_names_or_a_reason() {
-    for unclear in ["", "not yet", "—", "— ", "Lock::put", "`Lock::put` soon", "``", "`a`,`b`"] {
-        assert!(Cell::parse(unclear).is_err(), "{unclear:?}");
+    for invalid in ["", "not yet", "—", "— ", "Lock::put", "`Lock::put` soon", "``", "`a`,`b`"] {
+        assert!(Cell::parse(invalid).is_err(), "{invalid:?}");
     }
-    assert_eq!(Cell::parse("— it has none"), Ok(Cell::HasNot("it has none".to_owned())));
-    assert_eq!(Cell::parse("`a`, `b`"), Ok(Cell::Has(vec!["a".to_owned(), "b".to_owned()])));
+    assert_eq!(Cell::parse("— it has none"), Ok(Cell::Absent("it has none".to_owned())));
+    assert_eq!(Cell::parse("`a`, `b`"), Ok(Cell::Names(vec!["a".to_owned(), "b".to_owned()])));
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn upper_snake(kind: ErrorKind) -> String {
 
 #[test]
 fn the_three_lists_of_errors_are_equal() {
-    let (header, python) = (read(&place("include/gocore_etcd.h")), read(&place("python/gocore_etcd/_errors.py")));
+    let (header, python) = (read(&workspace_path("include/gocore_etcd.h")), read(&workspace_path("python/gocore_etcd/_errors.py")));
     for kind in ErrorKind::ALL {
         let (name, number) = (upper_snake(kind), kind as i32);
         assert!(header.contains(&format!("GOCORE_ETCD_STATUS_{name} = {number},")), "C: {name} = {number}");

@@ -1,42 +1,43 @@
-//! Parses the two tables of docs/parity.md. Each cell lists names of a surface, or the reason why it has none.
+//! Parses the two tables of docs/parity.md. Each cell lists names of a surface (one language's API), or the reason why
+//! it has none.
 
 use std::collections::BTreeSet;
 
 /// The columns, in their order.
-pub(crate) const SURFACES: [&str; 4] = ["Rust", "C", "C++", "Python"];
+pub(crate) const LANGUAGES: [&str; 4] = ["Rust", "C", "C++", "Python"];
 
 /// A cell that contains neither names nor a reason.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Unclear(String);
+pub(crate) struct InvalidCell(String);
 
 /// The cell for a capability and a surface.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Cell {
     /// These names.
-    Has(Vec<String>),
+    Names(Vec<String>),
     /// No names, for this reason.
-    HasNot(String),
+    Absent(String),
 }
 
 impl Cell {
     /// Parses a cell such as "`Lock::put`, `Lock::put_with`" or "— a client is its own".
-    pub(crate) fn parse(text: &str) -> Result<Self, Unclear> {
-        let unclear = || Unclear(text.to_owned());
+    pub(crate) fn parse(text: &str) -> Result<Self, InvalidCell> {
+        let invalid = || InvalidCell(text.to_owned());
         if let Some(why) = text.strip_prefix('—') {
             let why = why.trim();
-            return if why.is_empty() { Err(unclear()) } else { Ok(Self::HasNot(why.to_owned())) };
+            return if why.is_empty() { Err(invalid()) } else { Ok(Self::Absent(why.to_owned())) };
         }
         let name = |name: &str| {
             let name = name.strip_prefix('`')?.strip_suffix('`')?;
             (!name.is_empty() && !name.contains(['`', ' '])).then(|| name.to_owned())
         };
-        text.split(", ").map(name).collect::<Option<_>>().map(Self::Has).ok_or_else(unclear)
+        text.split(", ").map(name).collect::<Option<_>>().map(Self::Names).ok_or_else(invalid)
     }
 
     pub(crate) fn names(&self) -> &[String] {
         match self {
-            Self::Has(names) => names,
-            Self::HasNot(_) => &[],
+            Self::Names(names) => names,
+            Self::Absent(_) => &[],
         }
     }
 }
@@ -54,7 +55,7 @@ pub(crate) struct Row {
 pub(crate) fn rows(text: &str, title: &str) -> Vec<Row> {
     let mut lines = text.lines().skip_while(|line| !line.starts_with(&format!("| {title} | ")));
     let columns = cells_of(lines.next().unwrap_or_else(|| panic!("no table begins with {title}")));
-    assert_eq!(columns[1..5], SURFACES, "the columns of {title}");
+    assert_eq!(columns[1..5], LANGUAGES, "the columns of {title}");
     let row = |line: &str| {
         let cells = cells_of(line);
         assert_eq!(cells.len(), columns.len(), "{line}");

@@ -20,11 +20,11 @@ fn pytest(python: &Python) {
     let mut pytest = python.command();
     pytest.current_dir(dir.path()).args(["-m", "pytest", "--color=no", "-n", PROCESSES]).arg(tests);
     pytest.env("ETCD_BIN", &Etcd::find().path);
-    succeed(pytest);
+    run_checked(pytest);
 }
 
 /// Runs a command. Its output is shown if it fails.
-fn succeed(mut command: Command) {
+fn run_checked(mut command: Command) {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command:?}: {}\n{out}\n{err}", output.status);

@@ -7,7 +7,7 @@ use gocore_etcd_tests::skip_unsupported;
 use crate::pytest;
 
 #[test]
-fn the_installed_wheel_keeps_every_promise_that_pytest_knows() {
+fn the_installed_wheel_passes_pytest() {
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     let place = python.output(["-c", "import gocore_etcd; print(gocore_etcd.__file__)"]).expect("it can be imported");
     assert!(place.contains("site-packages"), "{place}");
@@ -16,7 +16,7 @@ fn the_installed_wheel_keeps_every_promise_that_pytest_knows() {
 
 /// One wheel works with all interpreters. They differ in how they and asyncio shut down.
 #[test]
-fn the_same_wheel_serves_the_other_interpreters_of_the_machine() {
+fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
     if is_omitted("the wheel on other Pythons") {
         return;
     }

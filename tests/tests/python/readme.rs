@@ -5,7 +5,7 @@ use std::fs;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::{Server, documents};
 
-use crate::succeed;
+use crate::run_checked;
 
 /// The keys that the programs leave in etcd, one for most of them.
 const WRITTEN: [&str; 4] = [
@@ -40,7 +40,7 @@ async fn the_documents_programs_do_what_they_say() {
                 "import ast; compile(open('program.py').read(), 'program.py', 'exec', ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)";
             run.args(["-W", "error", "-c", compile]);
         }
-        succeed(run);
+        run_checked(run);
     }
     for key in WRITTEN {
         let written = server.client().await.kv_client().get(key, None).await.expect("get");

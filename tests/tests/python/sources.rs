@@ -12,22 +12,22 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, documents};
 use tempfile::TempDir;
 
-use crate::succeed;
+use crate::run_checked;
 
 /// A machine with only Rust, a C compiler and Python. Nothing is built or unpacked yet, not even for tools/protoc.
-struct Newcomer {
+struct FreshMachine {
     dir: TempDir,
     server: Server,
 }
 
-impl Newcomer {
+impl FreshMachine {
     async fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let machine = env::var_os("CARGO_HOME").map(PathBuf::from);
         let machine = machine.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".cargo"))).expect("a home");
         // Share the downloaded crates.
-        linked(&machine, &dir.path().join("cargo"), "registry");
-        linked(&machine.join("registry"), &dir.path().join("cargo/registry"), "src");
+        link_entries(&machine, &dir.path().join("cargo"), "registry");
+        link_entries(&machine.join("registry"), &dir.path().join("cargo/registry"), "src");
         Self { dir, server: Server::plain().await }
     }
 
@@ -44,12 +44,12 @@ impl Newcomer {
         install.env("CARGO_HOME", self.dir.path().join("cargo"));
         // All builds use the same folder, so that common parts are built once.
         install.env("CARGO_TARGET_DIR", self.dir.path().join("target"));
-        succeed(install);
+        run_checked(install);
         let program = &documents::blocks_of("docs/python.md", "python")[0].code;
         assert!(program.contains("client.lock("), "{program}");
         let mut run = python.command();
         run.current_dir("/").args(["-c", &program.replace("127.0.0.1:2379", &self.server.endpoint())]);
-        succeed(run);
+        run_checked(run);
         let licences = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
         let files = python.output(["-c", licences]).expect("it is installed");
         assert!(files.contains("licenses/LICENSE"), "{files}");
@@ -59,7 +59,7 @@ impl Newcomer {
 }
 
 /// Creates `to` with links to all entries of `from`, except `left_out`.
-fn linked(from: &Path, to: &Path, left_out: &str) {
+fn link_entries(from: &Path, to: &Path, left_out: &str) {
     fs::create_dir(to).expect("a directory");
     for entry in fs::read_dir(from).expect("a directory").flatten().filter(|entry| entry.file_name() != left_out) {
         symlink(entry.path(), to.join(entry.file_name())).expect("linked");
@@ -77,11 +77,11 @@ async fn the_package_installs_from_git_and_from_the_sdist_where_there_is_no_prot
     if is_omitted("pip install from git and from the sdist") {
         return;
     }
-    let newcomer = Newcomer::new().await;
+    let machine = FreshMachine::new().await;
     let clone = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");
     tokio::task::block_in_place(|| {
-        newcomer.installs(&format!("git+file://{}#subdirectory=python", clone.display()));
-        let sdist = python::sdist(newcomer.dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
-        newcomer.installs(sdist.to_str().expect("text"));
+        machine.installs(&format!("git+file://{}#subdirectory=python", clone.display()));
+        let sdist = python::sdist(machine.dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
+        machine.installs(sdist.to_str().expect("text"));
     });
 }

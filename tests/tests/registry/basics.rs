@@ -8,14 +8,14 @@ use gocore_etcd_core::{
 };
 use gocore_etcd_tests::{Proxy, Server};
 
-use crate::fixtures::{KEY, LONG, billing, client_of, stored, until_state};
+use crate::fixtures::{KEY, LONG_TTL, billing, client_of, stored, until_state};
 
 #[tokio::test]
 async fn an_instance_is_stored_as_go_stores_it_and_is_gone_after_deregistering() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let instance = billing("10.0.0.5:8080").with_metadata("zone", "<a>");
-    let registration = ours.register(instance.clone(), LONG).await.expect("register");
+    let registration = ours.register(instance.clone(), LONG_TTL).await.expect("register");
     let (value, lease) = stored(&etcd).await.expect("it is there");
     assert_eq!(value, r#"{"id":"b-1","name":"billing","address":"10.0.0.5:8080","metadata":{"zone":"\u003ca\u003e"}}"#);
     assert_eq!((registration.key(), registration.lease_id()), (KEY, lease));
@@ -35,7 +35,7 @@ async fn an_instance_is_stored_as_go_stores_it_and_is_gone_after_deregistering()
 async fn an_update_keeps_the_lease_and_what_is_not_given() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1").with_metadata("zone", "a"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1").with_metadata("zone", "a"), LONG_TTL).await.expect("register");
     let (_, lease) = stored(&etcd).await.expect("it is there");
     let address = DescriptorUpdate { address: Some("b:2".into()), ..DescriptorUpdate::default() };
     registration.update(address).await.expect("update");
@@ -66,7 +66,7 @@ async fn an_invalid_registration_is_refused_by_name_before_anything_is_sent() {
         (Descriptor::new("s", "1", "\t"), "address"),
         (Descriptor::new("s", "1", "a").with_metadata("large", large), "metadata"),
     ] {
-        let error = ours.register(descriptor, LONG).await.expect_err(argument);
+        let error = ours.register(descriptor, LONG_TTL).await.expect_err(argument);
         assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
         assert!(error.to_string().contains(&format!("{argument}: ")), "{argument}: {error}");
     }
@@ -80,14 +80,14 @@ async fn an_exclusive_registration_refuses_an_id_that_is_taken_and_leaves_it_alo
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let exclusive = RegisterOptions { exclusive: true, ..RegisterOptions::default() };
-    let first = ours.register_with(billing("a:1"), LONG, exclusive).await.expect("it is free");
+    let first = ours.register_with(billing("a:1"), LONG_TTL, exclusive).await.expect("it is free");
     let before = stored(&etcd).await;
-    let error = other.register_with(billing("b:2"), LONG, exclusive).await.expect_err("it is taken");
+    let error = other.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect_err("it is taken");
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     assert_eq!(error.key(), Some(KEY));
     assert_eq!(stored(&etcd).await, before);
     first.deregister().await.expect("deregister");
-    other.register_with(billing("b:2"), LONG, exclusive).await.expect("it is free again");
+    other.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect("it is free again");
 }
 
 #[tokio::test]
@@ -97,12 +97,12 @@ async fn a_registration_can_start_in_the_background_while_etcd_is_unavailable() 
     proxy.refuse();
     let ours = Client::connect(ClientConfig::new([proxy.endpoint()]).lazy(true)).await.expect("a lazy client");
     let options = RegisterOptions::default();
-    let registration = ours.register_in_background(billing("a:1"), LONG, options).expect("valid");
+    let registration = ours.register_in_background(billing("a:1"), LONG_TTL, options).expect("valid");
     assert_eq!(registration.state(), RegistrationState::Recovering);
-    let error = ours.register_in_background(billing(" "), LONG, options).expect_err("no address");
+    let error = ours.register_in_background(billing(" "), LONG_TTL, options).expect_err("no address");
     assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
     let options = RegisterOptions { timeout: Some(Duration::from_millis(500)), ..options };
-    let error = ours.register_with(Descriptor::new("other", "1", "h:1"), LONG, options).await.expect_err("it waits");
+    let error = ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("it waits");
     assert!(!error.maybe_applied() && error.to_string().contains("refused"), "it names the cause: {error}");
     proxy.pass();
     until_state(&registration, RegistrationState::Registered).await;

@@ -5,14 +5,14 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
 };
 
 #[tokio::test]
 async fn the_newer_registration_wins_whatever_program_makes_it() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let older = ours.register(billing("old:1"), LONG).await.expect("register");
+    let older = ours.register(billing("old:1"), LONG_TTL).await.expect("register");
     let mut changes = older.changes();
     assert_eq!(changes.next().await, Some(RegistrationState::Registered));
     let lease = register_elsewhere(&etcd, "new:2").await;
@@ -26,7 +26,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
     let (value, now) = stored(&etcd).await.expect("the newer one is untouched");
     assert!(value.contains("new:2") && now == lease, "{value}");
 
-    let newest = ours.register(billing("newest:4"), LONG).await.expect("register");
+    let newest = ours.register(billing("newest:4"), LONG_TTL).await.expect("register");
     let (value, now) = stored(&etcd).await.expect("it is there");
     assert!(value.contains("newest:4") && now == newest.lease_id(), "{value}");
 }
@@ -35,7 +35,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
 async fn a_key_that_an_operator_has_overwritten_is_restored() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     for value in ["", "{}", r#"{"id":"b-1","name":"billing","address":"by-hand:7"}"#] {
         // `etcdctl put` replaces the key without a lease, or writes it after a delete.
         etcd.kv_client().put(KEY, value, None).await.expect("put");
@@ -56,12 +56,12 @@ async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_i
     let again = async |id: usize| {
         for _ in 0..3 {
             let instance = gocore_etcd_core::Descriptor::new("billing", format!("many-{id}"), "a:1");
-            drop(ours.register_with(instance, LONG, exclusive).await.expect("the earlier one was dropped"));
+            drop(ours.register_with(instance, LONG_TTL, exclusive).await.expect("the earlier one was dropped"));
         }
     };
     futures_util::future::join_all((0..50).map(again)).await;
-    let kept = ours.register_with(billing("a:1"), LONG, exclusive).await.expect("register");
-    let error = ours.register_with(billing("b:2"), LONG, exclusive).await.expect_err("that one is still held");
+    let kept = ours.register_with(billing("a:1"), LONG_TTL, exclusive).await.expect("register");
+    let error = ours.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }

@@ -6,15 +6,15 @@ use gocore_etcd_core::{ClientConfig, ErrorKind, RegistrationState};
 use gocore_etcd_tests::fixtures::dropped_at_every_await;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{LONG, WAIT_TIMEOUT, billing, client, client_of, stored};
+use crate::fixtures::{LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored};
 
 #[tokio::test]
 async fn dropping_it_or_closing_its_client_deregisters() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    drop(ours.register(billing("a:1"), LONG).await.expect("register"));
+    drop(ours.register(billing("a:1"), LONG_TTL).await.expect("register"));
     eventually(WAIT_TIMEOUT, "it is gone", async || stored(&etcd).await.is_none().then_some(())).await;
-    let registration = ours.register(billing("a:2"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:2"), LONG_TTL).await.expect("register");
     ours.close().await.expect("close");
     assert_eq!(stored(&etcd).await, None, "gone by the time that closing ends");
     assert_eq!(registration.state(), RegistrationState::Deregistered);
@@ -47,7 +47,7 @@ async fn an_attempt_that_is_dropped_at_any_await_leaves_nothing_behind() {
     let registration = dropped_at_every_await(
         "register",
         async || client([server.endpoint()]).await,
-        async |client| client.register(billing("a:1"), LONG).await.expect("register"),
+        async |client| client.register(billing("a:1"), LONG_TTL).await.expect("register"),
         async || {
             let nothing = async || {
                 let leases = etcd.lease_client().leases().await.expect("leases").leases().len();

@@ -9,7 +9,7 @@ use gocore_etcd_tests::eventually;
 pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 
 /// Much longer than every timeout here, so that nothing comes back because a lease expires.
-pub(crate) const LONG: Duration = Duration::from_secs(60);
+pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 
 pub(crate) const KEY: &str = "/go-core/services/billing/b-1";
 

@@ -7,42 +7,42 @@ use gocore_etcd_core::{Client, ErrorKind, HealthCheck, RegisterOptions, Registra
 use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::fixtures::{LONG, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state};
 
 const INTERVAL: Duration = Duration::from_millis(1);
 
 /// The channel through which the test gives the result of one health check.
-type Answer = oneshot::Sender<std::result::Result<(), &'static str>>;
+type ResultSender = oneshot::Sender<std::result::Result<(), &'static str>>;
 
-/// A health check whose results the test supplies. It panics if the test drops an `Answer`.
-fn scripted() -> (HealthCheck, mpsc::UnboundedReceiver<Answer>) {
-    let (ask, asked) = mpsc::unbounded_channel();
+/// A health check whose results the test supplies. It panics if the test drops an `ResultSender`.
+fn scripted_check() -> (HealthCheck, mpsc::UnboundedReceiver<ResultSender>) {
+    let (requests_tx, requests) = mpsc::unbounded_channel();
     let check = HealthCheck::new(move || {
         let (answer, answered) = oneshot::channel();
-        drop(ask.send(answer));
+        drop(requests_tx.send(answer));
         async { answered.await.expect("the test lets this check panic") }
     });
-    (check.interval(INTERVAL).timeout(LONG), asked)
+    (check.interval(INTERVAL).timeout(LONG_TTL), requests)
 }
 
-fn always(outcome: std::result::Result<(), &'static str>) -> HealthCheck {
+fn constant_check(outcome: std::result::Result<(), &'static str>) -> HealthCheck {
     HealthCheck::new(move || async move { outcome })
 }
 
 async fn register(client: &Client, exclusive: bool, timeout: Duration, check: HealthCheck) -> Result<Registration> {
-    client.register_checked(billing("a:1"), LONG, RegisterOptions { exclusive, timeout: Some(timeout) }, check).await
+    client.register_checked(billing("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check).await
 }
 
 #[tokio::test]
 async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_failed() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let (check, mut asked) = scripted();
+    let (check, mut requests) = scripted_check();
     let options = RegisterOptions::default();
     let registration = ours
-        .register_checked_in_background(billing("a:1"), LONG, options, check.failure_threshold(2))
+        .register_checked_in_background(billing("a:1"), LONG_TTL, options, check.failure_threshold(2))
         .expect("register");
-    let mut next = async || asked.recv().await.expect("another check");
+    let mut next = async || requests.recv().await.expect("another check");
     let first = next().await;
     assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Recovering));
     first.send(Err("starting")).expect("in time");
@@ -69,7 +69,7 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
 
     registration.deregister().await.expect("deregister");
     running.closed().await;
-    assert!(asked.recv().await.is_none(), "the checks end with the registration");
+    assert!(requests.recv().await.is_none(), "the checks end with the registration");
 }
 
 #[tokio::test]
@@ -85,7 +85,7 @@ async fn a_check_that_hangs_has_failed() {
         register(&ours, false, WAIT_TIMEOUT, check.interval(Duration::from_millis(500))).await.expect("register");
     until_state(&registration, RegistrationState::Paused).await;
     assert_eq!(stored(&etcd).await, None);
-    let hangs = HealthCheck::new(pending::<std::result::Result<(), String>>).timeout(LONG);
+    let hangs = HealthCheck::new(pending::<std::result::Result<(), String>>).timeout(LONG_TTL);
     let registration = register(&ours, false, Duration::from_secs(4), hangs).await.expect("it returns in time");
     assert_eq!(registration.state(), RegistrationState::Paused);
 }
@@ -95,25 +95,25 @@ async fn the_errors_of_registering_do_not_depend_on_the_check() {
     let mut server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let error =
-        register(&ours, false, WAIT_TIMEOUT, always(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
+        register(&ours, false, WAIT_TIMEOUT, constant_check(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
     assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("check.interval"), "{error}");
     let lease = register_elsewhere(&etcd, "other:2").await;
     for outcome in [Ok(()), Err("down")] {
-        let error = register(&ours, true, WAIT_TIMEOUT, always(outcome)).await.expect_err("the id is taken");
+        let error = register(&ours, true, WAIT_TIMEOUT, constant_check(outcome)).await.expect_err("the id is taken");
         assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     }
-    let unhealthy = register(&ours, false, WAIT_TIMEOUT, always(Err("down"))).await.expect("register");
+    let unhealthy = register(&ours, false, WAIT_TIMEOUT, constant_check(Err("down"))).await.expect("register");
     assert_eq!(unhealthy.state(), RegistrationState::Paused);
     assert_eq!(
         stored(&etcd).await.map(|(_, lease)| lease),
         Some(lease),
         "it replaces no instance before it is healthy"
     );
-    let healthy = register(&ours, false, WAIT_TIMEOUT, always(Ok(()))).await.expect("register");
+    let healthy = register(&ours, false, WAIT_TIMEOUT, constant_check(Ok(()))).await.expect("register");
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
     server.kill();
     for outcome in [Ok(()), Err("down")] {
-        let error = register(&ours, false, Duration::from_millis(200), always(outcome)).await.expect_err("no etcd");
+        let error = register(&ours, false, Duration::from_millis(200), constant_check(outcome)).await.expect_err("no etcd");
         assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     }
 }

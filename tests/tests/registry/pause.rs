@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, Reg
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state};
+use crate::fixtures::{KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state};
 
 async fn until_gone(etcd: &etcd_client::Client) {
     eventually(WAIT_TIMEOUT, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;
@@ -16,7 +16,7 @@ async fn until_gone(etcd: &etcd_client::Client) {
 async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newest_descriptor() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
     let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("a change");
@@ -45,7 +45,7 @@ async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newes
 async fn whoever_has_taken_the_id_meanwhile_keeps_it() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     registration.pause().await.expect("pause");
     let lease = register_elsewhere(&etcd, "b:2").await;
     registration.pause().await.expect("it does not matter yet");
@@ -61,7 +61,7 @@ async fn whoever_has_taken_the_id_meanwhile_keeps_it() {
 async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     let lease = registration.lease_id();
     registration.pause().await.expect("pause");
     // A write of ours that arrives late.
@@ -81,7 +81,7 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     proxy.cut();
     let soon = Duration::from_millis(300);
     timeout(soon, registration.pause()).await.expect_err("etcd is unavailable");
@@ -97,7 +97,7 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
 async fn a_registration_can_be_paused_before_it_has_started() {
     let server = Server::plain().await;
     let ours: Client = client_of(&server).await;
-    let registration = ours.register_in_background(billing("a:1"), LONG, RegisterOptions::default()).expect("valid");
+    let registration = ours.register_in_background(billing("a:1"), LONG_TTL, RegisterOptions::default()).expect("valid");
     registration.pause().await.expect("pause");
     let etcd = server.client().await;
     assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));

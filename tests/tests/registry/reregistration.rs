@@ -7,14 +7,14 @@ use gocore_etcd_core::{Client, ClientConfig, DescriptorUpdate, ErrorKind, Regist
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG, WAIT_TIMEOUT, billing, client, client_of, stored, until_back, until_state};
+use crate::fixtures::{KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored, until_back, until_state};
 
 #[tokio::test]
 async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_under_a_new_lease() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     let mut lease = registration.lease_id();
     for change in ["revoked", "deleted", "deleted and compacted"] {
         match change {
@@ -75,7 +75,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
 async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
     let mut server = Server::plain().await;
     let ours = client_of(&server).await;
-    let registration = ours.register(billing("a:1"), LONG).await.expect("register");
+    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     let before = stored(&server.client().await).await;
     server.restart().await;
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
@@ -92,12 +92,12 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     for exclusive in [false, true] {
-        proxy.hold_answers();
+        proxy.hold_responses();
         let before = server.metrics().await.proposals();
         let registering = {
             let ours = ours.clone();
             let options = RegisterOptions { exclusive, timeout: Some(WAIT_TIMEOUT) };
-            tokio::spawn(async move { ours.register_with(billing("a:1"), LONG, options).await })
+            tokio::spawn(async move { ours.register_with(billing("a:1"), LONG_TTL, options).await })
         };
         // The grant was applied, but its response is lost with the connection.
         let granted = async || (server.metrics().await.proposals() > before).then_some(());

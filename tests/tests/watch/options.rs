@@ -5,7 +5,7 @@ use gocore_etcd_core::{KeyValue, WatchOptions};
 use super::*;
 
 /// The next changes, each as its key, its value and its previous value. None stands for a missing value.
-async fn reported(watch: &mut KvWatch) -> Vec<(String, Option<String>, Option<String>)> {
+async fn next_changes(watch: &mut KvWatch) -> Vec<(String, Option<String>, Option<String>)> {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     let value = |kv: Option<KeyValue>| kv.map(|kv| text(kv.value));
     let update = next(watch).await;
@@ -18,7 +18,7 @@ async fn reported(watch: &mut KvWatch) -> Vec<(String, Option<String>, Option<St
     reported.collect()
 }
 
-fn one(key: &str, value: Option<&str>, before: Option<&str>) -> Vec<(String, Option<String>, Option<String>)> {
+fn one_change(key: &str, value: Option<&str>, before: Option<&str>) -> Vec<(String, Option<String>, Option<String>)> {
     vec![(key.to_owned(), value.map(str::to_owned), before.map(str::to_owned))]
 }
 
@@ -33,15 +33,15 @@ async fn a_watch_from_a_revision_reports_all_changes_with_previous_values_across
     kv.delete("/w/a").await.expect("delete");
     let options = WatchOptions::new().start_revision(start).prev_kv(true);
     let mut watch = watching.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
-    assert_eq!(reported(&mut watch).await, one("/w/a", Some("1"), Some("0")));
-    assert_eq!(reported(&mut watch).await, one("/w/a", None, Some("1")));
+    assert_eq!(next_changes(&mut watch).await, one_change("/w/a", Some("1"), Some("0")));
+    assert_eq!(next_changes(&mut watch).await, one_change("/w/a", None, Some("1")));
     proxy.cut();
     kv.put("/w/b", "2").await.expect("put");
     proxy.pass();
-    assert_eq!(reported(&mut watch).await, one("/w/b", Some("2"), None));
+    assert_eq!(next_changes(&mut watch).await, one_change("/w/b", Some("2"), None));
     proxy.drop_connections();
     kv.put("/w/b", "3").await.expect("put");
-    assert_eq!(reported(&mut watch).await, one("/w/b", Some("3"), Some("2")));
+    assert_eq!(next_changes(&mut watch).await, one_change("/w/b", Some("3"), Some("2")));
 }
 
 #[tokio::test]
@@ -56,7 +56,7 @@ async fn a_compacted_start_gives_a_snapshot_and_previous_values_from_then_on() {
     let update = next(&mut watch).await;
     assert!(matches!(&update, WatchUpdate::Snapshot { kvs, .. } if kvs[0].value == b"1"), "{update:?}");
     client.kv().put("/w/a", "2").await.expect("put");
-    assert_eq!(reported(&mut watch).await, one("/w/a", Some("2"), Some("1")));
+    assert_eq!(next_changes(&mut watch).await, one_change("/w/a", Some("2"), Some("1")));
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ async fn put(client: &Client, key: &str) -> i64 {
 }
 
 /// A watch that has seen five changes, its state, and the revision of the last change.
-async fn watched(watching: &Client, writing: &Client) -> (KvWatch, Replica, i64) {
+async fn watch_after_five_changes(watching: &Client, writing: &Client) -> (KvWatch, Replica, i64) {
     let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
     let mut replica = Replica::default();
     replica.update(next(&mut watch).await);
@@ -33,7 +33,7 @@ async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch
     // Each start begins a new raft term.
     server.restart().await;
     server.restart().await;
-    let (mut watch, mut replica, seen) = watched(&watching, &writing).await;
+    let (mut watch, mut replica, seen) = watch_after_five_changes(&watching, &writing).await;
     proxy.cut();
     server.restore(backup);
     server.restart().await;
@@ -50,7 +50,7 @@ async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() 
     let mut server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
-    let (mut watch, mut replica, seen) = watched(&watching, &writing).await;
+    let (mut watch, mut replica, seen) = watch_after_five_changes(&watching, &writing).await;
     proxy.cut();
     server.reset_as_new_cluster();
     server.restart().await;

@@ -76,7 +76,7 @@ async fn assert_reports_two_changes(mut watch: KvWatch) {
 async fn a_watch_whose_new_stream_reaches_a_frozen_member_skips_no_change() {
     let server = Server::plain().await;
     let (client, member, _balancer) = behind_a_balancer(&server).await;
-    member.hold_answers();
+    member.hold_responses();
     assert_reports_two_changes(watch_of_two_changes(&client).await).await;
     assert_eq!(member.traffic().accepted, 1);
 }
@@ -88,7 +88,7 @@ async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
     let (client, member, _balancer) = behind_a_balancer(&server).await;
     let (second, mut first) = (watch_of_two_changes(&client).await, client.kv().watch("/other").expect("watch"));
     while timeout(WAIT_TIMEOUT, first.next()).await.expect("in time").expect("open") != WatchUpdate::Connected(true) {}
-    member.hold_answers();
+    member.hold_responses();
     assert_reports_two_changes(second).await;
     assert_eq!(member.traffic().accepted, 1);
 }

@@ -7,7 +7,7 @@ use super::*;
 
 /// The TTL of a token, and the time without requests after which it has expired. etcd checks once a second.
 const TOKEN_TTL: Duration = Duration::from_secs(2);
-const EXPIRED: Duration = Duration::from_secs(4);
+const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(4);
 
 /// Before 3.5.6, etcd reports a stale token as a missing permission (etcd #14547), and an open stream keeps its token.
 #[tokio::test]
@@ -23,7 +23,7 @@ async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_
     assert!(matches!(next(&mut first).await, WatchUpdate::Snapshot { .. }));
     let watched = async || (server.metrics().await.watchers() >= 1).then_some(());
     eventually(WAIT_TIMEOUT, "the stream is open", watched).await;
-    tokio::time::sleep(EXPIRED).await;
+    tokio::time::sleep(TOKEN_EXPIRY_WAIT).await;
 
     let mut second = client.kv().watch("/go-core/second").expect("watch");
     let mut snapshots = 0;
@@ -50,7 +50,7 @@ async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_
 }
 
 /// Expects that `next` returns Unauthenticated once, and otherwise only updates that `is_ignored` accepts.
-async fn reported_once<T: std::fmt::Debug>(
+async fn assert_reported_once<T: std::fmt::Debug>(
     mut next: impl AsyncFnMut() -> gocore_etcd_core::Result<T>,
     is_ignored: impl Fn(&T) -> bool,
 ) {
@@ -94,8 +94,8 @@ async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_use
     operator.user_delete(auth.user.as_str()).await.expect("an operator removes the user");
     proxy.drop_connections();
     tokio::join!(
-        reported_once(async || watch.next().await, is_connection),
-        reported_once(async || observation.next().await, |_| false),
+        assert_reported_once(async || watch.next().await, is_connection),
+        assert_reported_once(async || observation.next().await, |_| false),
     );
 
     operator.user_add(auth.user.as_str(), auth.password.as_str(), None).await.expect("and adds it again");
@@ -123,5 +123,5 @@ async fn a_watch_without_a_user_reports_once_that_authentication_was_enabled() {
     operator.user_grant_role("root", "root").await.expect("role");
     operator.auth_enable().await.expect("an operator switches authentication on");
     proxy.drop_connections();
-    reported_once(async || watch.next().await, is_connection).await;
+    assert_reported_once(async || watch.next().await, is_connection).await;
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{emit, failed, now};
+use crate::{emit, emit_failure, now};
 
 #[derive(Serialize, Deserialize)]
 struct Settings {
@@ -67,7 +67,7 @@ async fn report(mut watch: ConfigWatch) {
         match watch.next().await {
             Ok(change) => emit_document(change.document.as_ref()),
             Err(error) if error.kind() == ErrorKind::Closed => return,
-            Err(error) => failed("watch_config", &error),
+            Err(error) => emit_failure("watch_config", &error),
         }
     }
 }

@@ -70,7 +70,7 @@ async fn main() {
     }
     let client = match Client::connect(config).await {
         Ok(client) => client,
-        Err(error) => return failed("connect", &error),
+        Err(error) => return emit_failure("connect", &error),
     };
     emit(json!({"event": "connected"}));
 
@@ -86,7 +86,7 @@ async fn main() {
         let command: Value = serde_json::from_str(&line).unwrap_or_default();
         let what = command["do"].as_str().unwrap_or_default();
         if let Err(error) = agent.execute(what, &command).await {
-            failed(what, &error);
+            emit_failure(what, &error);
         }
         if what == "close" {
             break;
@@ -110,10 +110,10 @@ impl Agent {
             "lock" => {
                 emit(json!({"event": "waiting", "key": key}));
                 let lock = self.client.lock_with(&key, ttl, LockOptions::new().shared(command["shared"] == 1)).await?;
-                self.acquired(lock);
+                self.on_acquired(lock);
             }
             "try_lock" => match self.client.try_lock(&key, ttl).await? {
-                Some(lock) => self.acquired(lock),
+                Some(lock) => self.on_acquired(lock),
                 None => emit(json!({"event": "not_acquired", "key": key})),
             },
             "is_held" => {
@@ -159,7 +159,7 @@ impl Agent {
         match (what, &self.leadership) {
             ("campaign", _) => {
                 emit(json!({"event": "campaigning", "key": key}));
-                self.leads(self.client.campaign(key, identity, ttl).await?);
+                self.on_elected(self.client.campaign(key, identity, ttl).await?);
             }
             ("is_leader", leadership) => {
                 let leads = leadership.as_ref().is_some_and(Leadership::is_leader);
@@ -189,7 +189,7 @@ impl Agent {
         Ok(())
     }
 
-    fn leads(&mut self, leadership: Leadership) {
+    fn on_elected(&mut self, leadership: Leadership) {
         let (key, identity, token) = (leadership.key(), leadership.identity(), leadership.token());
         emit(json!({"event": "leading", "key": key, "identity": &*identity, "token": token, "at_ns": now()}));
         let loss = leadership.loss();
@@ -216,7 +216,7 @@ impl Agent {
         }
     }
 
-    fn acquired(&mut self, lock: Lock) {
+    fn on_acquired(&mut self, lock: Lock) {
         emit(json!({"event": "acquired", "key": lock.key(), "token": lock.token(), "at_ns": now()}));
         let loss = lock.loss();
         tokio::spawn(async move {
@@ -233,7 +233,7 @@ async fn report(mut observation: Observation) {
         match observation.next().await {
             Ok(leader) => emit(describe("observed", leader)),
             Err(error) if error.kind() == ErrorKind::Closed => return,
-            Err(error) => failed("observe", &error),
+            Err(error) => emit_failure("observe", &error),
         }
     }
 }
@@ -256,7 +256,7 @@ async fn run_candidacy(mut candidacy: Candidacy, client: Client, journal: String
             }
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::Closed => return,
-            Err(error) => failed("candidacy", &error),
+            Err(error) => emit_failure("candidacy", &error),
         }
     }
 }
@@ -271,7 +271,7 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
     }
     emit(json!({"event": "leading", "identity": &*identity, "token": token, "at_ns": from}));
     let (mut writing, mut proclaiming) = (JoinSet::new(), JoinSet::new());
-    let (mut until, mut increment, mut late) = (from, 0, 0);
+    let (mut until, mut tick, mut late) = (from, 0, 0);
     while late < 100 {
         let moment = now();
         if late == 0 && leadership.is_leader() {
@@ -279,7 +279,7 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
         } else {
             late += 1;
         }
-        if increment % 20 == 0 || late == 1 {
+        if tick % 20 == 0 || late == 1 {
             emit(json!({"event": "believes", "token": token, "from_ns": from, "until_ns": until}));
             if writing.try_join_next().is_some() || writing.is_empty() {
                 let txn = Txn::new().guarded_by(&**leadership).then(Op::put(journal, token.to_string()));
@@ -287,11 +287,11 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
                 writing.spawn(async move { kv.commit(txn).await });
             }
         }
-        if increment % 200 == 199 && (proclaiming.try_join_next().is_some() || proclaiming.is_empty()) {
-            let (leadership, identity) = (leadership.clone(), format!("{identity}#{increment}"));
+        if tick % 200 == 199 && (proclaiming.try_join_next().is_some() || proclaiming.is_empty()) {
+            let (leadership, identity) = (leadership.clone(), format!("{identity}#{tick}"));
             proclaiming.spawn(async move { leadership.proclaim(&identity).await });
         }
-        increment += 1;
+        tick += 1;
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
@@ -304,7 +304,7 @@ fn now() -> u64 {
     u64::try_from(boottime().as_nanos()).unwrap_or(u64::MAX)
 }
 
-fn failed(what: &str, error: &Error) {
+fn emit_failure(what: &str, error: &Error) {
     emit(json!({"event": "failed", "do": what, "kind": format!("{:?}", error.kind()), "message": error.to_string()}));
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Descriptor, DescriptorUpdate, Registration, RegistrationChanges, Result, ServiceWatch};
 use serde_json::{Value, json};
 
-use crate::{emit, failed, now};
+use crate::{emit, emit_failure, now};
 
 /// The instance that the agent has registered.
 #[derive(Default)]
@@ -82,7 +82,7 @@ async fn report_events(mut watch: ServiceWatch) {
                 "at_ns": now(),
             })),
             Err(error) if error.kind() == gocore_etcd_core::ErrorKind::Closed => return,
-            Err(error) => failed("watch_service", &error),
+            Err(error) => emit_failure("watch_service", &error),
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{files, place, read};
+use super::{files, workspace_path, read};
 
 /// `Class::function`, and the free functions. Base classes are counted as the classes that inherit from them.
 pub(crate) fn functions() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for file in files(&place("include/gocore_etcd"), "hpp") {
+    for file in files(&workspace_path("include/gocore_etcd"), "hpp") {
         found.extend(in_text(&read(&file)));
     }
     let inherited = |function: String| match function.strip_prefix("Losable::") {

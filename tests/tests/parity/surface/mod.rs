@@ -5,14 +5,14 @@ mod python;
 mod rust;
 
 pub(crate) use cplusplus::functions as cplusplus;
-pub(crate) use python::{Form, names as python};
+pub(crate) use python::{Variant, names as python};
 pub(crate) use rust::functions as rust;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-pub(crate) fn place(path: &str) -> PathBuf {
+pub(crate) fn workspace_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
@@ -37,5 +37,5 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 
 /// The functions that the C library exports. Another test compares them with the header.
 pub(crate) fn c() -> BTreeSet<String> {
-    read(&place("ffi/abi/symbols.txt")).lines().map(str::to_owned).collect()
+    read(&workspace_path("ffi/abi/symbols.txt")).lines().map(str::to_owned).collect()
 }

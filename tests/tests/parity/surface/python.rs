@@ -1,21 +1,21 @@
-//! The public names of the Python package, in one of its two forms.
+//! The public names of the Python package, in one of its two variants: blocking or asyncio.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::{files, place, read};
+use super::{files, workspace_path, read};
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Form {
+pub(crate) enum Variant {
     Blocking,
     Asyncio,
 }
 
-impl Form {
+impl Variant {
     fn folder(self) -> PathBuf {
         match self {
-            Self::Blocking => place("python/gocore_etcd"),
-            Self::Asyncio => place("python/gocore_etcd/aio"),
+            Self::Blocking => workspace_path("python/gocore_etcd"),
+            Self::Asyncio => workspace_path("python/gocore_etcd/aio"),
         }
     }
 }
@@ -31,12 +31,12 @@ type Classes = BTreeMap<String, Class>;
 
 /// The names in `__all__`, and `Class.member` for each method and property of the classes among them, including
 /// inherited ones. Modules that users import separately are included, with their name as a prefix.
-pub(crate) fn names(form: Form) -> BTreeSet<String> {
-    let native = classes(&place("python/gocore_etcd/_native.pyi"));
-    let package = form_classes(form);
+pub(crate) fn names(variant: Variant) -> BTreeSet<String> {
+    let native = classes(&workspace_path("python/gocore_etcd/_native.pyi"));
+    let package = variant_classes(variant);
     let mut found = BTreeSet::new();
     for (file, module) in [("__init__.py", ""), ("config.py", "config.")] {
-        for name in listed(&form.folder().join(file)) {
+        for name in exported_names(&variant.folder().join(file)) {
             found.insert(format!("{module}{name}"));
             // Native code has classes with the same names as some of the package's classes, which use them.
             let known = if package.contains_key(&name) { &package } else { &native };
@@ -46,7 +46,7 @@ pub(crate) fn names(form: Form) -> BTreeSet<String> {
     found
 }
 
-fn listed(file: &Path) -> Vec<String> {
+fn exported_names(file: &Path) -> Vec<String> {
     let source = read(file);
     let all = source.split_once("__all__ = [").expect("a list").1.split(']').next().unwrap_or_default();
     let names = all.split(',').map(|name| name.trim().trim_matches('"').to_owned());
@@ -59,24 +59,24 @@ fn members(name: &str, known: &Classes) -> BTreeSet<String> {
     inherited.chain(class.members.iter().cloned()).collect()
 }
 
-/// The classes in a form's own files, and in those that both forms share.
-fn form_classes(form: Form) -> Classes {
-    let package = Form::Blocking.folder();
+/// The classes in a variant's own files, and in those that both variants share.
+fn variant_classes(variant: Variant) -> Classes {
+    let package = Variant::Blocking.folder();
     let directly_in =
         |folder: PathBuf| files(&folder, "py").into_iter().filter(move |path| path.parent() == Some(&*folder));
-    let other_form = match form {
-        Form::Blocking => "_async.py",
-        Form::Asyncio => "_sync.py",
+    let other_variant = match variant {
+        Variant::Blocking => "_async.py",
+        Variant::Asyncio => "_sync.py",
     };
     let mut internal = files(&package.join("_internal"), "py");
-    internal.retain(|path| !path.to_string_lossy().ends_with(other_form));
+    internal.retain(|path| !path.to_string_lossy().ends_with(other_variant));
     // Of two classes with the same name, the later one counts.
-    let sources = internal.into_iter().chain(directly_in(package)).chain(directly_in(form.folder()));
+    let sources = internal.into_iter().chain(directly_in(package)).chain(directly_in(variant.folder()));
     sources.flat_map(|path| classes(&path)).collect()
 }
 
 /// The source with each list of base classes on the line of its class.
-fn joined(source: &str) -> String {
+fn join_class_headers(source: &str) -> String {
     let mut parts = source.split("\nclass ");
     let mut joined = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -88,7 +88,7 @@ fn joined(source: &str) -> String {
 
 fn classes(file: &Path) -> Classes {
     let (mut found, mut of) = (Classes::new(), None::<String>);
-    for line in joined(&read(file)).lines() {
+    for line in join_class_headers(&read(file)).lines() {
         if let Some(rest) = line.strip_prefix("class ") {
             let name = rest.split(['(', ':']).next().unwrap_or_default().to_owned();
             let bases = rest.split_once('(').map_or("", |(_, bases)| bases);

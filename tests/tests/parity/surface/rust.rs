@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{files, place, read};
+use super::{files, workspace_path, read};
 
 /// The types that `lib.rs` exports.
 fn types() -> BTreeSet<String> {
-    let root = read(&place("core/src/lib.rs"));
+    let root = read(&workspace_path("core/src/lib.rs"));
     let given = root.lines().filter_map(|line| line.strip_prefix("pub use ")?.split_once("::"));
     let words = given.flat_map(|(_, names)| names.split(|c: char| !c.is_alphanumeric()));
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
@@ -16,7 +16,7 @@ fn types() -> BTreeSet<String> {
 pub(crate) fn functions() -> BTreeSet<String> {
     let (types, mut found) = (types(), BTreeSet::new());
     // The bridge is for the other languages, and has no documentation for users.
-    let sources = files(&place("core/src"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
+    let sources = files(&workspace_path("core/src"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
     for file in sources {
         let mut of = None;
         for line in read(&file).lines() {
