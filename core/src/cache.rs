@@ -65,7 +65,7 @@ struct Ranges {
 
 #[derive(Debug)]
 struct RangeState {
-    newest: Mutex<Newest>,
+    newest: Mutex<LatestResponse>,
     /// The file with etcd's last response that could be read.
     answered: Arc<Writer>,
     /// The file with what a configuration manager has accepted last.
@@ -74,7 +74,7 @@ struct RangeState {
 
 /// What this client knows about a range from etcd.
 #[derive(Clone, Debug, Default)]
-enum Newest {
+enum LatestResponse {
     #[default]
     Nothing,
     Answer {
@@ -124,7 +124,7 @@ impl Directory {
         if by_prefix.len() >= MAX_RANGES {
             by_prefix.retain(|prefix, range| {
                 let is_used = Arc::strong_count(range) > 1 || range.writers().any(|writer| writer.is_running());
-                if !is_used && !matches!(*locked(&range.newest), Newest::Nothing) {
+                if !is_used && !matches!(*locked(&range.newest), LatestResponse::Nothing) {
                     forgotten.insert(checksum(prefix.as_bytes()));
                 }
                 is_used
@@ -134,7 +134,7 @@ impl Directory {
             let owner = Owner { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
             Writer::new(CacheFile::new(&self.path, owner), self.tasks.clone())
         };
-        let newest = if forgotten.remove(&checksum(prefix.as_bytes())) { Newest::Withheld } else { Newest::Nothing };
+        let newest = if forgotten.remove(&checksum(prefix.as_bytes())) { LatestResponse::Withheld } else { LatestResponse::Nothing };
         let range = RangeState { newest: Mutex::new(newest), answered: writer(false), accepted: writer(true) };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
@@ -201,8 +201,8 @@ impl CachedRange {
     pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
-        if !matches!(&*newest, Newest::Answer { stamp: known, .. } if !stamp.supersedes(known)) {
-            *newest = Newest::Answer { state: state.clone(), stamp, current_at: stamp.received_at };
+        if !matches!(&*newest, LatestResponse::Answer { stamp: known, .. } if !stamp.supersedes(known)) {
+            *newest = LatestResponse::Answer { state: state.clone(), stamp, current_at: stamp.received_at };
         }
     }
 
@@ -216,7 +216,7 @@ impl CachedRange {
     /// Removes the files if etcd has denied access to the keys, so that no program starts with them.
     pub(crate) fn refused(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
-            *locked(&handle.range.newest) = Newest::Withheld;
+            *locked(&handle.range.newest) = LatestResponse::Withheld;
             handle.range.writers().for_each(Writer::remove);
         }
     }
@@ -226,7 +226,7 @@ impl CachedRange {
     pub(crate) fn confirm(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };
         let at = BootTime::now().minus(age);
-        if let Newest::Answer { current_at, .. } = &mut *locked(&handle.range.newest) {
+        if let LatestResponse::Answer { current_at, .. } = &mut *locked(&handle.range.newest) {
             *current_at = at.max(*current_at);
         }
         handle.writer().confirm(at);

@@ -72,7 +72,7 @@ pub struct ClientConfig {
 }
 
 /// A validated configuration: strings are parsed and files are read.
-pub(crate) struct Resolved {
+pub(crate) struct ResolvedConfig {
     /// Without duplicates, all with the same scheme.
     pub(crate) addresses: Vec<Address>,
     /// Present exactly when the addresses are `https`.
@@ -116,7 +116,7 @@ impl ClientConfig {
     /// as long, up to 30 s. [`Client::set_password`](crate::Client::set_password) gives it a new password.
     pub fn user(mut self, name: impl Into<String>, password: impl Into<String>) -> Self {
         self.credentials =
-            Some(Credentials { name: name.into(), password: Password::Given(Zeroizing::new(password.into())) });
+            Some(Credentials { name: name.into(), password: Password::Literal(Zeroizing::new(password.into())) });
         self
     }
 
@@ -220,7 +220,7 @@ impl ClientConfig {
     }
 
     /// Validates the configuration, reads its files and returns what a connection needs.
-    pub(crate) fn resolve(&self) -> Result<Resolved> {
+    pub(crate) fn resolve(&self) -> Result<ResolvedConfig> {
         let mut problems = Vec::new();
         let addresses = address::parse_all(&self.endpoints, self.tls.is_some(), &mut problems);
         self.check_strings(&mut problems);
@@ -242,7 +242,7 @@ impl ClientConfig {
         if cfg!(not(feature = "tls")) && (uses_tls || self.tls.is_some()) {
             return Err(Error::new(ErrorKind::Unsupported, OP).with_detail("tls: this library was built without TLS"));
         }
-        Ok(Resolved { addresses, tls })
+        Ok(ResolvedConfig { addresses, tls })
     }
 
     fn check_strings(&self, problems: &mut Vec<String>) {

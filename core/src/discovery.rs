@@ -109,11 +109,11 @@ impl Client {
     /// # }
     /// ```
     pub async fn discover(&self, name: &str) -> Result<Instances> {
-        self.discovering(name)?.await
+        self.prepare_discover(name)?.await
     }
 
     /// [`Client::discover`] in two steps: the name is checked before it returns, and the future sends the requests.
-    pub(crate) fn discovering(
+    pub(crate) fn prepare_discover(
         &self,
         name: &str,
     ) -> Result<impl Future<Output = Result<Instances>> + Send + 'static + use<>> {

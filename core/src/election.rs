@@ -89,12 +89,12 @@ impl Client {
     /// # }
     /// ```
     pub async fn campaign(&self, key: &str, identity: &str, ttl: Duration) -> Result<Leadership> {
-        self.campaigning(key, identity, ttl)?.await
+        self.prepare_campaign(key, identity, ttl)?.await
     }
 
     /// [`Client::campaign`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn campaigning(
+    pub(crate) fn prepare_campaign(
         &self,
         key: &str,
         identity: &str,
@@ -151,13 +151,13 @@ struct Candidate {
 }
 
 impl Candidate {
-    /// Performs [`Client::campaign`]. Calls `places` with the number of candidates ahead in the queue.
-    async fn campaign(&self, client: &Client, places: Option<&(dyn Fn(u64) + Sync)>) -> Result<Leadership> {
-        let owner = client.contender_queue().acquire(self.request(Deadline::of_caller(), places)).await?;
+    /// Performs [`Client::campaign`]. Calls `on_position` with the number of candidates ahead in the queue.
+    async fn campaign(&self, client: &Client, on_position: Option<&(dyn Fn(u64) + Sync)>) -> Result<Leadership> {
+        let owner = client.contender_queue().acquire(self.request(Deadline::of_caller(), on_position)).await?;
         Ok(Leadership::new(client.clone(), owner, &self.identity))
     }
 
-    fn request<'a>(&'a self, deadline: Deadline, places: Option<&'a (dyn Fn(u64) + Sync)>) -> AcquireRequest<'a> {
+    fn request<'a>(&'a self, deadline: Deadline, on_position: Option<&'a (dyn Fn(u64) + Sync)>) -> AcquireRequest<'a> {
         let Self { op, key, identity, ttl } = self;
         AcquireRequest {
             op,
@@ -167,7 +167,7 @@ impl Candidate {
             value: identity.as_bytes(),
             ttl: *ttl,
             deadline,
-            places,
+            on_position,
         }
     }
 }

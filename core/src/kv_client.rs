@@ -1,4 +1,4 @@
-//! Requests for keys and values. [`Kv`](crate::Kv) offers them to users, and every capability uses them.
+//! Requests for keys and values. [`Kv`](crate::Kv) offers them to users, and all other features use them.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -311,8 +311,8 @@ fn next_limit(page: &[KeyValue]) -> u32 {
     fitting.min(2 * page.len()).clamp(MIN_PAGE, MAX_PAGE) as u32
 }
 
-/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. The key
-/// of a prefix says enough.
+/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. The
+/// key of a prefix says enough.
 pub(crate) fn with_denied_range(error: Error, key: &[u8], end: &[u8]) -> Error {
     if error.kind() != ErrorKind::PermissionDenied || end.is_empty() || Range::prefix(key).end == end {
         return error;

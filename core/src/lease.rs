@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::lease_client::{self, CLOSED, Purpose, Ttl};
 use crate::loss_reason::LossReason;
-use crate::monitoring::{Kind, Listed};
+use crate::monitoring::{Kind, StatusGuard};
 use crate::time::Deadline;
 
 mod by_id;
@@ -58,7 +58,7 @@ impl Client {
         let lease = self.lease_client().grant(&kv_client, ttl, Purpose::Own).await?;
         let listed = self.monitor().list(Kind::Lease, Arc::new(lease.clone()));
         let (end, ended) = (CancellationToken::new(), watch::Sender::new(None));
-        let handle = Lease { lease, end, ended, released: OnceCell::new(), _listed: listed, client: self.clone() };
+        let handle = Lease { lease, end, ended, released: OnceCell::new(), _status_guard: listed, client: self.clone() };
         self.tasks().spawn_plain(handle.revoke_on_release());
         Ok(handle)
     }
@@ -72,7 +72,7 @@ pub struct Lease {
     /// Whether etcd confirmed the end of the lease. None while the lease is alive or being revoked.
     ended: watch::Sender<Option<bool>>,
     released: OnceCell<Result<()>>,
-    _listed: Listed,
+    _status_guard: StatusGuard,
     /// Keeps the client alive.
     client: Client,
 }

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::grants::{LeaseClient, revoke_once};
 use crate::error::{Error, Result};
 use crate::loss_reason::LossReason;
-use crate::monitoring::Describe;
+use crate::monitoring::StatusSource;
 use crate::time::BootTime;
 
 mod grants;
@@ -301,7 +301,7 @@ impl Lease {
     }
 }
 
-impl Describe for Lease {
+impl StatusSource for Lease {
     fn key(&self) -> String {
         format!("{:x}", self.id())
     }

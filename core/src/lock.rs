@@ -72,7 +72,7 @@ impl LockRequest {
     /// The request for the contender queue, with this deadline.
     fn until(&self, deadline: Deadline) -> AcquireRequest<'_> {
         let Self { op, key, ttl, mode, value } = self;
-        AcquireRequest { op, kind: Kind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, places: None }
+        AcquireRequest { op, kind: Kind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, on_position: None }
     }
 }
 
@@ -143,12 +143,12 @@ impl Client {
     /// # }
     /// ```
     pub async fn lock_with(&self, key: &str, ttl: Duration, options: LockOptions) -> Result<Lock> {
-        self.locking(key, ttl, options)?.await
+        self.prepare_lock(key, ttl, options)?.await
     }
 
     /// [`Client::lock_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn locking(
+    pub(crate) fn prepare_lock(
         &self,
         key: &str,
         ttl: Duration,

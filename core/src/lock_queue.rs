@@ -48,7 +48,7 @@ mod withdrawal;
 pub use self::listing::{Contender, ContenderKind};
 pub(crate) use self::mode::Mode;
 pub(crate) use self::owner::Owner;
-use self::queue_entry::{Entered, QueueEntry};
+use self::queue_entry::{EnterResult, QueueEntry};
 pub(crate) use self::withdrawal::Withdrawal;
 use self::withdrawal::Withdrawals;
 
@@ -75,7 +75,7 @@ pub(crate) struct AcquireRequest<'a> {
     pub(crate) ttl: Ttl,
     pub(crate) deadline: Deadline,
     /// Called with the position in the queue while the contender waits: the number of keys before it, as far as known.
-    pub(crate) places: Option<&'a (dyn Fn(u64) + Sync)>,
+    pub(crate) on_position: Option<&'a (dyn Fn(u64) + Sync)>,
 }
 
 impl ContenderQueue {
@@ -166,14 +166,14 @@ impl ContenderQueue {
     }
 
     /// Enters the queue. If the session ends at the moment it is joined, tries once more with a new one.
-    async fn enter(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, Entered)> {
+    async fn enter(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, EnterResult)> {
         match self.enter_once(request).await {
             Err(error) if error.kind() == ErrorKind::Lost => self.enter_once(request).await,
             entered => entered,
         }
     }
 
-    async fn enter_once(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, Entered)> {
+    async fn enter_once(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, EnterResult)> {
         let session = self.sessions.join(request.ttl, request.op, request.deadline).await;
         let session = session.map_err(|error| error.or_key(request.key))?;
         let mut entry = QueueEntry::new(self.clone(), request, session);

@@ -20,7 +20,7 @@ use self::activity::Activity;
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
-pub(crate) use self::status_entries::{Describe, Kind, Listed};
+pub(crate) use self::status_entries::{StatusSource, Kind, StatusGuard};
 
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -49,8 +49,8 @@ impl Monitor {
     }
 
     /// Lists `holding` in the status of the client until the result is dropped.
-    pub(crate) fn list(&self, kind: Kind, holding: Arc<dyn Describe>) -> Listed {
-        Listed::new(self.clone(), kind, holding)
+    pub(crate) fn list(&self, kind: Kind, holding: Arc<dyn StatusSource>) -> StatusGuard {
+        StatusGuard::new(self.clone(), kind, holding)
     }
 
     pub(crate) fn last_error(&self) -> Option<LastError> {

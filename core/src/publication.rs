@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::client::Client;
 use crate::error::{Error, Result, printable};
-use crate::publisher::{Plan, Publisher, RegistrationChanges, RegistrationState, Stored};
+use crate::publisher::{Plan, Publisher, RegistrationChanges, RegistrationState, WriteFuture};
 
 /// A value that etcd refuses would prevent restoring the key after an outage. etcd's default limit is 1.5 MiB.
 const MAX_VALUE: usize = 1 << 20;
@@ -72,12 +72,12 @@ impl Publication {
     /// # Cancel safety
     /// Once the future was polled, the value is kept and written in the background.
     pub async fn update(&self, value: impl Into<Vec<u8>>) -> Result<()> {
-        self.updating(value.into())?.await
+        self.start_update(value.into())?.await
     }
 
     /// [`Publication::update`] in two steps: the desired state changes before it returns; the future waits until etcd
     /// has it.
-    pub(crate) fn updating(&self, value: Vec<u8>) -> Result<Stored> {
+    pub(crate) fn start_update(&self, value: Vec<u8>) -> Result<WriteFuture> {
         const OP: &str = "publication.update";
         self.publisher.update(OP, |_| checked_value(OP, value))
     }
@@ -91,7 +91,7 @@ impl Publication {
     /// # Cancel safety
     /// Once the future was polled, the key is deleted in the background.
     pub async fn pause(&self) -> Result<()> {
-        self.pausing(true).await
+        self.set_paused(true).await
     }
 
     /// Ends the effect of [`Publication::pause`]. 1 request, 1 proposal.
@@ -102,11 +102,11 @@ impl Publication {
     /// # Cancel safety
     /// Once the future was polled, the key is written in the background.
     pub async fn resume(&self) -> Result<()> {
-        self.pausing(false).await
+        self.set_paused(false).await
     }
 
-    /// [`Publication::pause`] or [`Publication::resume`] in two steps, as [`Publication::updating`].
-    pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
+    /// [`Publication::pause`] or [`Publication::resume`] in two steps, as [`Publication::start_update`].
+    pub(crate) fn set_paused(&self, is_paused: bool) -> WriteFuture {
         self.publisher.pause(is_paused)
     }
 

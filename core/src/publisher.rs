@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use self::removals::Removals;
 use self::status::Shared;
-pub(crate) use self::status::{Plan, Subject};
+pub(crate) use self::status::{Plan, KeyKind};
 pub use self::status::{RegistrationChanges, RegistrationState};
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
@@ -44,7 +44,7 @@ impl Publishers {
 
     /// Starts to publish in the background.
     pub(crate) fn start(&self, plan: Plan) -> Publisher {
-        let shared = Arc::new(Shared::new(&plan, self.kv_client.clone().named(plan.subject.op())));
+        let shared = Arc::new(Shared::new(&plan, self.kv_client.clone().named(plan.key_kind.op())));
         let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
         let task = Task::new(shared.clone(), parts, self.removals.clone(), &plan);
         self.tasks.spawn_plain(Box::new(task).run());
@@ -79,7 +79,7 @@ impl Publisher {
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_check());
         }
-        let Err(error) = stored(shared, shared.subject.op(), 1, deadline).await else { return Ok(()) };
+        let Err(error) = stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
         shared.until(|status| status.has_ended().then_some(())).await;
@@ -113,28 +113,28 @@ impl Publisher {
 
     /// Replaces the value with the result of `change`. The desired state changes before this returns; the future waits
     /// until etcd has it.
-    pub(crate) fn update(&self, op: &'static str, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result<Stored> {
+    pub(crate) fn update(&self, op: &'static str, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result<WriteFuture> {
         let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
         Ok(self.stored(op, version))
     }
 
     /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.
-    pub(crate) fn pause(&self, is_paused: bool) -> Stored {
+    pub(crate) fn pause(&self, is_paused: bool) -> WriteFuture {
         let op = match is_paused {
-            true => self.shared.subject.choose("registration.pause", "publication.pause"),
-            false => self.shared.subject.choose("registration.resume", "publication.resume"),
+            true => self.shared.key_kind.choose("registration.pause", "publication.pause"),
+            false => self.shared.key_kind.choose("registration.resume", "publication.resume"),
         };
         self.stored(op, self.shared.change(|status| status.pause(is_paused)))
     }
 
-    fn stored(&self, op: &'static str, version: u64) -> Stored {
+    fn stored(&self, op: &'static str, version: u64) -> WriteFuture {
         let shared = self.shared.clone();
         Box::pin(async move { stored(&shared, op, version, Deadline::after(shared.kv_client.request_timeout())).await })
     }
 
     /// Removes the key and revokes its lease. A later call returns the result of the first.
     pub(crate) async fn remove(&self) -> Result<()> {
-        let op = self.shared.subject.choose("registration.deregister", "publication.unpublish");
+        let op = self.shared.key_kind.choose("registration.deregister", "publication.unpublish");
         self.end();
         if let Some(result) = self.removed.get() {
             return result.clone();
@@ -169,11 +169,11 @@ impl Drop for Publisher {
 }
 
 /// Waits until a change is in etcd.
-pub(crate) type Stored = futures_util::future::BoxFuture<'static, Result<()>>;
+pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()>>;
 
 /// Waits until this version, or a newer one, is in etcd.
 async fn stored(shared: &Shared, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
-    if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.subject, version))).await {
+    if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.key_kind, version))).await {
         return outcome.map_err(|error| error.with_op(op).or_key(&shared.key));
     }
     let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);

@@ -21,7 +21,7 @@ use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::lease_client::Ttl;
 use crate::publication::Publication;
-use crate::publisher::{Plan, Stored, Subject};
+use crate::publisher::{Plan, WriteFuture, KeyKind};
 pub use crate::publisher::{RegistrationChanges, RegistrationState};
 
 mod health_check;
@@ -99,7 +99,7 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
     ) -> Result<Registration> {
-        self.registering(descriptor, ttl, options, false, None)?.await
+        self.prepare_register(descriptor, ttl, options, false, None)?.await
     }
 
     /// [`Client::register_with`] for an instance that is listed only while its health check passes.
@@ -121,7 +121,7 @@ impl Client {
         options: RegisterOptions,
         check: HealthCheck,
     ) -> Result<Registration> {
-        self.registering(descriptor, ttl, options, false, Some(check))?.await
+        self.prepare_register(descriptor, ttl, options, false, Some(check))?.await
     }
 
     /// [`Client::register_with`] without waiting: the instance is registered in the background, as soon as etcd
@@ -170,12 +170,12 @@ impl Client {
         self.check_open(OP)?;
         descriptor.warn_if_unreachable();
         let (key, value) = (self.keyspace().service(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
-        Ok(Plan { subject: Subject::Instance, key, value, ttl, exclusive, background, is_checked: check.is_some() })
+        Ok(Plan { key_kind: KeyKind::Instance, key, value, ttl, exclusive, background, is_checked: check.is_some() })
     }
 
     /// [`Client::register_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests. With `background`, it does not wait for them.
-    pub(crate) fn registering(
+    pub(crate) fn prepare_register(
         &self,
         descriptor: Descriptor,
         ttl: Duration,
@@ -248,12 +248,12 @@ impl Registration {
     /// # Cancel safety
     /// Once the future was polled, the change is kept and written in the background.
     pub async fn update(&self, update: DescriptorUpdate) -> Result<()> {
-        self.updating(update)?.await
+        self.start_update(update)?.await
     }
 
     /// [`Registration::update`] in two steps: the change is checked before it returns; the future waits until it is in
     /// etcd.
-    pub(crate) fn updating(&self, update: DescriptorUpdate) -> Result<Stored> {
+    pub(crate) fn start_update(&self, update: DescriptorUpdate) -> Result<WriteFuture> {
         const OP: &str = "registration.update";
         self.0.publisher().update(OP, |value| {
             let mut changed = parse_descriptor(value);
@@ -302,8 +302,8 @@ impl Registration {
     /// [`Registration::pause`] or [`Registration::resume`] in two steps: the desired state changes before it returns;
     /// the future waits until etcd has it.
     #[cfg(feature = "bridge")]
-    pub(crate) fn pausing(&self, is_paused: bool) -> Stored {
-        self.0.pausing(is_paused)
+    pub(crate) fn set_paused(&self, is_paused: bool) -> WriteFuture {
+        self.0.set_paused(is_paused)
     }
 
     /// Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first.

@@ -23,10 +23,10 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
 /// The connection that is being established.
-pub type Dialling = Pin<Box<dyn Future<Output = io::Result<Box<dyn Stream>>> + Send>>;
+pub type DialFuture = Pin<Box<dyn Future<Output = io::Result<Box<dyn Stream>>> + Send>>;
 
 /// Connects to an address, `host:port`.
-pub type Dial = Arc<dyn Fn(&str) -> Dialling>;
+pub type Dial = Arc<dyn Fn(&str) -> DialFuture>;
 
 thread_local! {
     static DIAL: RefCell<Option<Dial>> = const { RefCell::new(None) };
@@ -129,7 +129,7 @@ pub fn set_dial(dial: Option<Dial>) {
 }
 
 /// Connects as [`set_dial`] says.
-pub(crate) fn dial(address: &str) -> Dialling {
+pub(crate) fn dial(address: &str) -> DialFuture {
     let dial = DIAL.with_borrow(Clone::clone).expect("a client in the simulation runs in a simulated world");
     dial(address)
 }

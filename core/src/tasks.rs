@@ -117,8 +117,8 @@ impl Tasks {
         self.0.closing.cancelled().await;
     }
 
-    /// Starts closing in the background. Cleanup tasks may take up to `limit`. Only the first call has an effect.
-    pub(crate) fn shut_down(&self, limit: Duration) {
+    /// Starts closing in the background. Cleanup tasks may take up to `timeout`. Only the first call has an effect.
+    pub(crate) fn shut_down(&self, timeout: Duration) {
         if self.0.closing.is_cancelled() {
             return;
         }
@@ -127,7 +127,7 @@ impl Tasks {
         let tasks = self.clone();
         // This task is not tracked, because it waits for the tracked ones.
         self.0.runtime.spawn(async move {
-            if tokio::time::timeout(limit, tasks.0.tracker.wait()).await.is_err() {
+            if tokio::time::timeout(timeout, tasks.0.tracker.wait()).await.is_err() {
                 tasks.0.terminated.cancel();
             }
         });

@@ -32,7 +32,7 @@ impl Deadline {
     /// No deadline, for calls that wait for other clients.
     pub(crate) const NEVER: Deadline = Deadline(None);
 
-    /// The deadline that the caller has set for the current task with [`serve`](Self::serve), if any.
+    /// The deadline that the caller has set for the current task with [`scope`](Self::scope), if any.
     pub(crate) fn of_caller() -> Self {
         OF_CALLER.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
     }
@@ -40,7 +40,7 @@ impl Deadline {
     /// Runs `work`, which can read this deadline and so return an error that says what it was waiting for. It does not
     /// end `work`.
     #[cfg(feature = "bridge")]
-    pub(crate) fn serve<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+    pub(crate) fn scope<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
         OF_CALLER.scope(self, work)
     }
 

@@ -107,7 +107,7 @@ pub(crate) struct Reader<C> {
 
 /// What a listener has received last.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct ChangeCursor {
     version: u64,
     refusals: u64,
 }
@@ -145,7 +145,7 @@ impl<C: Content> Reader<C> {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn next<T>(&self, seen: &mut Seen, read: impl Fn(&C) -> T) -> Result<T> {
+    pub(crate) async fn next<T>(&self, seen: &mut ChangeCursor, read: impl Fn(&C) -> T) -> Result<T> {
         let if_unseen = |content: &C| match content.progress() {
             Progress { refusal: Some(error), refusals, .. } if *refusals != seen.refusals => {
                 seen.refusals = *refusals;

@@ -1,4 +1,4 @@
-//! Resilient watches. Every capability that waits for changes uses them.
+//! Resilient watches. Every feature that waits for changes uses them.
 //!
 //! A [`Watch`] yields the changes of a range in revision order, without duplicates, and without gaps for a consumer
 //! that keeps up. It resumes after any failure, with jittered backoff, until it is dropped. Its buffer is bounded. A
@@ -12,7 +12,7 @@
 //! was disconnected during all that time misses the changes that the restored cluster has made.
 //!
 //! Many watches share one stream (`stream.rs`), which is always read. `cursor.rs` and `buffer.rs` decide without I/O
-//! where to resume and which changes were already seen. `consumer.rs` is what the capabilities use, and `staleness.rs`
+//! where to resume and which changes were already seen. `consumer.rs` is what other modules use, and `staleness.rs`
 //! says how old their state may be.
 //!
 //! # Costs
@@ -50,12 +50,12 @@ pub(crate) const WATCH_DELAY: Duration = Duration::from_millis(20);
 /// One change of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
-    Put { kv: KeyValue, prev_kv: Previous },
-    Delete { key: Vec<u8>, revision: i64, prev_kv: Previous },
+    Put { kv: KeyValue, prev_kv: PrevKv },
+    Delete { key: Vec<u8>, revision: i64, prev_kv: PrevKv },
 }
 
 /// The key as it was before a change, if the watch requested it and etcd still has it.
-pub(crate) type Previous = Option<Box<KeyValue>>;
+pub(crate) type PrevKv = Option<Box<KeyValue>>;
 
 impl Change {
     pub(crate) fn key(&self) -> &[u8] {

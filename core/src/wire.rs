@@ -41,14 +41,14 @@ impl Method {
     }
 
     /// A method whose responses contain keys and values.
-    const fn reading(path: &'static str) -> Self {
-        Self { path, max_response: MAX }
+    const fn with_large_response(path: &'static str) -> Self {
+        Self { path, max_response: MAX_RESPONSE_BYTES }
     }
 }
 
 /// The limit for responses that contain keys and values. It is more than a large prefix or a watch that catches up
 /// needs. Without a limit, a faulty server could make this process allocate memory without bound.
-pub(crate) const MAX: usize = 1 << 30;
+pub(crate) const MAX_RESPONSE_BYTES: usize = 1 << 30;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct RangeRequest {
@@ -90,7 +90,7 @@ pub(crate) enum SortTarget {
 }
 
 impl Request for RangeRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.KV/Range");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.KV/Range");
     type Response = PbRangeResponse;
 }
 
@@ -108,7 +108,7 @@ pub(crate) struct PutRequest {
 }
 
 impl Request for PutRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.KV/Put");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.KV/Put");
     type Response = PbPutResponse;
 }
 
@@ -124,7 +124,7 @@ pub(crate) struct DeleteRangeRequest {
 }
 
 impl Request for DeleteRangeRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.KV/DeleteRange");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.KV/DeleteRange");
     type Response = PbDeleteResponse;
 }
 
@@ -139,7 +139,7 @@ pub(crate) struct TxnRequest {
 }
 
 impl Request for TxnRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.KV/Txn");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.KV/Txn");
     type Response = PbTxnResponse;
 }
 
@@ -169,8 +169,8 @@ pub(crate) struct Compare {
     pub(crate) target: i32,
     #[prost(bytes = "vec", tag = "3")]
     pub(crate) key: Vec<u8>,
-    #[prost(oneof = "Compared", tags = "4, 5, 6, 7, 8")]
-    pub(crate) with: Option<Compared>,
+    #[prost(oneof = "CompareValue", tags = "4, 5, 6, 7, 8")]
+    pub(crate) with: Option<CompareValue>,
     #[prost(bytes = "vec", tag = "64")]
     pub(crate) range_end: Vec<u8>,
 }
@@ -196,7 +196,7 @@ pub(crate) enum CompareTarget {
 
 /// The property of a key that is compared, and the value to compare it with.
 #[derive(Clone, PartialEq, Oneof)]
-pub(crate) enum Compared {
+pub(crate) enum CompareValue {
     #[prost(int64, tag = "4")]
     Version(i64),
     #[prost(int64, tag = "5")]
@@ -209,7 +209,7 @@ pub(crate) enum Compared {
     Lease(i64),
 }
 
-impl Compared {
+impl CompareValue {
     /// The property of the key.
     pub(crate) fn target(&self) -> CompareTarget {
         match self {
@@ -257,7 +257,7 @@ pub(crate) struct LeaseTimeToLiveRequest {
 }
 
 impl Request for LeaseTimeToLiveRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.Lease/LeaseTimeToLive");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.Lease/LeaseTimeToLive");
     type Response = PbLeaseTimeToLiveResponse;
 }
 

@@ -61,7 +61,7 @@ pub fn checked_lock(
     ttl: Duration,
     options: LockOptions,
 ) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
-    client.locking(key, ttl, options)
+    client.prepare_lock(key, ttl, options)
 }
 
 /// [`Client::contenders`]. Arguments are checked now; the future does the rest.
@@ -87,7 +87,7 @@ pub fn checked_once(
     name: &str,
     options: OnceOptions,
 ) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
-    client.starting_once(name, options)
+    client.prepare_once(name, options)
 }
 
 /// [`Client::jobs`]. Whether the client is open is checked now; the future does the rest.
@@ -120,7 +120,7 @@ pub fn checked_campaign(
     identity: &str,
     ttl: Duration,
 ) -> Result<impl Future<Output = Result<Leadership>> + Send + 'static + use<>> {
-    client.campaigning(key, identity, ttl)
+    client.prepare_campaign(key, identity, ttl)
 }
 
 /// [`Client::register_with`], or with `background` [`Client::register_in_background`]. Arguments are checked now; the
@@ -136,7 +136,7 @@ pub fn checked_register(
     background: bool,
     check: Option<HealthCheck>,
 ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
-    client.registering(descriptor, ttl, options, background, check)
+    client.prepare_register(descriptor, ttl, options, background, check)
 }
 
 /// [`Registration::update`]. Arguments are checked now; the future does the rest.
@@ -147,7 +147,7 @@ pub fn checked_update(
     registration: &Registration,
     update: DescriptorUpdate,
 ) -> Result<impl Future<Output = Result<()>> + Send + 'static + use<>> {
-    registration.updating(update)
+    registration.start_update(update)
 }
 
 /// [`Registration::pause`] or [`Registration::resume`]. The desired state changes before this returns; the future does
@@ -156,7 +156,7 @@ pub fn start_pause(
     registration: &Registration,
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
-    registration.pausing(is_paused)
+    registration.set_paused(is_paused)
 }
 
 /// [`Kv::publish_with`]. Arguments are checked now; the future does the rest.
@@ -170,7 +170,7 @@ pub fn checked_publish(
     ttl: Duration,
     options: PublishOptions,
 ) -> Result<impl Future<Output = Result<Publication>> + Send + 'static + use<>> {
-    kv.publishing(key, value, ttl, options)
+    kv.prepare_publish(key, value, ttl, options)
 }
 
 /// [`Publication::update`]. The desired state changes before this returns; the future does the rest.
@@ -181,7 +181,7 @@ pub fn checked_publication_update(
     publication: &Publication,
     value: Vec<u8>,
 ) -> Result<impl Future<Output = Result<()>> + Send + 'static + use<>> {
-    publication.updating(value)
+    publication.start_update(value)
 }
 
 /// [`Publication::pause`] or [`Publication::resume`], as [`start_pause`].
@@ -189,7 +189,7 @@ pub fn start_publication_pause(
     publication: &Publication,
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {
-    publication.pausing(is_paused)
+    publication.set_paused(is_paused)
 }
 
 /// [`Client::discover`]. Arguments are checked now; the future does the rest.
@@ -200,7 +200,7 @@ pub fn checked_discover(
     client: &Client,
     name: &str,
 ) -> Result<impl Future<Output = Result<Instances>> + Send + 'static + use<>> {
-    client.discovering(name)
+    client.prepare_discover(name)
 }
 
 /// [`Client::services`]. Whether the client is open is checked now; the future does the rest.

@@ -25,7 +25,7 @@ use crate::sync::locked;
 pub struct EventStream<E> {
     state: Mutex<State<E>>,
     /// Notified when the source may have an event, whichever thread polled it last.
-    woken: Arc<Woken>,
+    woken: Arc<NotifyWaker>,
     op: &'static str,
     /// The source may use timers and spawn tasks wherever it is polled. Dropped after the source.
     runtime: Runtime,
@@ -42,9 +42,9 @@ struct State<E> {
 }
 
 /// Wakes all tasks that wait for the source.
-struct Woken(Notify);
+struct NotifyWaker(Notify);
 
-impl Wake for Woken {
+impl Wake for NotifyWaker {
     fn wake(self: Arc<Self>) {
         self.0.notify_waiters();
     }
@@ -65,7 +65,7 @@ impl Wake for Unpark {
 
 /// The result of [`EventStream::take`].
 #[derive(Debug)]
-pub struct Taken<E> {
+pub struct EventBatch<E> {
     /// The events in order. An error means that one event is missing or unreadable; later events follow.
     pub events: Vec<Result<E>>,
     /// Whether the stream has ended, so that no event follows.
@@ -75,7 +75,7 @@ pub struct Taken<E> {
 impl<E> EventStream<E> {
     /// Events from `source`, which is polled by every method. A panic in it becomes the last event.
     pub fn new(runtime: &Runtime, op: &'static str, source: impl Stream<Item = Result<E>> + Send + 'static) -> Self {
-        let woken = Arc::new(Woken(Notify::new()));
+        let woken = Arc::new(NotifyWaker(Notify::new()));
         let waker = Waker::from(woken.clone());
         let state = State { source: Some(Box::pin(source)), buffered: None, notify_requested: false, waker };
         Self { state: Mutex::new(state), woken, op, runtime: runtime.clone() }
@@ -151,7 +151,7 @@ impl<E> EventStream<E> {
     }
 
     /// Takes up to `max` events that are available now. Never blocks.
-    pub fn take(&self, max: usize) -> Taken<E> {
+    pub fn take(&self, max: usize) -> EventBatch<E> {
         let _context = self.runtime.handle().enter();
         let mut state = self.lock();
         let mut events = Vec::new();
@@ -161,7 +161,7 @@ impl<E> EventStream<E> {
                 Poll::Ready(None) | Poll::Pending => break,
             }
         }
-        Taken { events, is_over: state.source.is_none() && state.buffered.is_none() }
+        EventBatch { events, is_over: state.source.is_none() && state.buffered.is_none() }
     }
 
     fn lock(&self) -> MutexGuard<'_, State<E>> {

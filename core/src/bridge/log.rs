@@ -21,7 +21,7 @@ use crate::sync::locked;
 const CAPACITY: usize = 1024;
 
 /// The maximum length of the message and of the fields, in bytes each. Keys from etcd can be long.
-const MAX: usize = 8 * 1024;
+const MAX_TEXT_BYTES: usize = 8 * 1024;
 
 /// The severity of a log record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,8 +155,8 @@ fn format_record(level: LogLevel, event: &Event<'_>) -> LogRecord {
 
 #[derive(Default)]
 struct Text {
-    message: Truncated,
-    fields: Truncated,
+    message: BoundedString,
+    fields: BoundedString,
 }
 
 impl Visit for Text {
@@ -171,17 +171,17 @@ impl Visit for Text {
 
 /// A string with a maximum length. It ends with an ellipsis if it was truncated.
 #[derive(Default)]
-struct Truncated {
+struct BoundedString {
     text: String,
     is_full: bool,
 }
 
-impl Write for Truncated {
+impl Write for BoundedString {
     fn write_str(&mut self, more: &str) -> fmt::Result {
         if self.is_full {
             return Err(fmt::Error);
         }
-        let room = MAX.saturating_sub(self.text.len());
+        let room = MAX_TEXT_BYTES.saturating_sub(self.text.len());
         if more.len() <= room {
             self.text.push_str(more);
             return Ok(());

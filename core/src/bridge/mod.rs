@@ -5,13 +5,13 @@
 //!   `runtime/driver`: which thread runs it, that is, polls its tasks
 //! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
-//! - `checked`: blocking calls whose arguments are checked before they start
+//! - `argument_checks`: blocking calls whose arguments are checked before they start
 //! - `event_stream`: the events of a watch or an observation, for a consumer in C or Python
 //! - `health_check`: a health check whose function is written in C or Python
 //! - `restart_backoff`: pauses before restarting a task that exited quickly
 //! - `queue`: completions for a dispatcher in C or Python; bounded event buffers
 //! - `failure`: what the C library and the Python package add to an error
-//! - `guard`: turns panics into errors and delays `pthread_cancel`
+//! - `panic_guard`: turns panics into errors and delays `pthread_cancel`
 //! - `fork`, `per_process`: detects forked children, which have none of our threads and may not touch our locks
 //! - `thread_sanitizer`: tells ThreadSanitizer in which order things happen
 //! - `log`: the core's log records, for subscribers in C or Python
@@ -40,7 +40,7 @@ pub use argument_checks::{
     start_pause, unix_millis,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
-pub use event_stream::{EventStream, Taken};
+pub use event_stream::{EventStream, EventBatch};
 pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};
 pub use health_check::{CheckRequest, health_check};

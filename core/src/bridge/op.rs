@@ -111,7 +111,7 @@ impl Operation {
         let fired = cancel.0.clone();
         // Boxed before it becomes part of another future, which would copy it.
         let work = Box::pin(
-            AssertUnwindSafe(deadline.serve(async move {
+            AssertUnwindSafe(deadline.scope(async move {
                 panic_for_a_test(op, "work");
                 work.await
             }))

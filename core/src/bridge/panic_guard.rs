@@ -15,24 +15,24 @@ use crate::error::{Error, ErrorKind, Result};
 /// # Errors
 /// Those of `work`, and `Internal` after a panic.
 pub fn guarded<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let _uncancelled = Uncancelled::begin();
+    let _no_cancel = NoCancelGuard::begin();
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| Err(caught(op, &*panic)))
 }
 
 /// Disables cancellation of this thread until it is dropped. Cancellation unwinds the thread from within a system
 /// call, through frames that cannot be unwound.
-struct Uncancelled {
+struct NoCancelGuard {
     /// The previous state.
     state: libc::c_int,
 }
 
-impl Uncancelled {
+impl NoCancelGuard {
     fn begin() -> Self {
         Self { state: set_cancel_state(DISABLE) }
     }
 }
 
-impl Drop for Uncancelled {
+impl Drop for NoCancelGuard {
     fn drop(&mut self) {
         set_cancel_state(self.state);
     }

@@ -57,7 +57,7 @@ pub fn wait_for_threads(timeout: Duration, may_end: impl Fn() -> bool) {
 
 thread_local! {
     /// The application's mask while a [`BlockedSignals`] is in effect on this thread.
-    static HOST_MASK: Cell<Option<libc::sigset_t>> = const { Cell::new(None) };
+    static APP_MASK: Cell<Option<libc::sigset_t>> = const { Cell::new(None) };
 }
 
 /// Blocks the application's signals in this thread until it is dropped. Signals that arrive meanwhile are delivered
@@ -73,9 +73,9 @@ impl BlockedSignals {
     /// Blocks the signals.
     #[expect(clippy::new_without_default, reason = "it changes the thread")]
     pub fn new() -> Self {
-        let is_outermost = HOST_MASK.get().is_none();
+        let is_outermost = APP_MASK.get().is_none();
         if is_outermost {
-            HOST_MASK.set(Some(block_signals()));
+            APP_MASK.set(Some(block_signals()));
         }
         Self { is_outermost, _not_send: PhantomData }
     }
@@ -84,7 +84,7 @@ impl BlockedSignals {
 impl Drop for BlockedSignals {
     fn drop(&mut self) {
         if self.is_outermost {
-            restore_host_mask();
+            restore_app_mask();
         }
     }
 }
@@ -96,17 +96,17 @@ pub fn allow_signals<T>(work: impl FnOnce() -> T) -> T {
     struct BlockAgain;
     impl Drop for BlockAgain {
         fn drop(&mut self) {
-            HOST_MASK.set(Some(block_signals()));
+            APP_MASK.set(Some(block_signals()));
         }
     }
-    let _block_again = (Handle::try_current().is_err() && restore_host_mask()).then(|| BlockAgain);
+    let _block_again = (Handle::try_current().is_err() && restore_app_mask()).then(|| BlockAgain);
     work()
 }
 
 /// Restores the application's signal mask. Returns false if no [`BlockedSignals`] was in effect.
-fn restore_host_mask() -> bool {
+fn restore_app_mask() -> bool {
     // Taken first, because a pending signal's handler runs during the system call and may call the library.
-    let Some(mask) = HOST_MASK.take() else { return false };
+    let Some(mask) = APP_MASK.take() else { return false };
     // SAFETY: `mask` is a valid mask; this changes only the calling thread's mask.
     unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &mask, ptr::null_mut()) };
     true

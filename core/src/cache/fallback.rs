@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Handle, Newest, Writer};
+use super::{Handle, LatestResponse, Writer};
 use crate::error;
 use crate::kv_client::Snapshot;
 use crate::sync::locked;
@@ -123,11 +123,11 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     let in_file = newest_file(handle);
     let newest = locked(&handle.range.newest).clone();
     match newest {
-        Newest::Nothing => in_file,
-        Newest::Answer { state, current_at, .. } => {
+        LatestResponse::Nothing => in_file,
+        LatestResponse::Answer { state, current_at, .. } => {
             Ok(Some(Cached { snapshot: state.snapshot(), age: current_at.elapsed() }))
         }
-        Newest::Withheld => Ok(None),
+        LatestResponse::Withheld => Ok(None),
     }
 }
 
@@ -135,10 +135,10 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
 /// what the manager has accepted. If the manager refuses it, it falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     let own = read(handle.writer());
-    let unseen = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();
-    match (own, unseen) {
-        (Ok(Some(own)), Some(unseen)) if own.age <= unseen.age => Ok(Some(own)),
-        (_, Some(unseen)) => Ok(Some(unseen)),
+    let from_etcd = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();
+    match (own, from_etcd) {
+        (Ok(Some(own)), Some(from_etcd)) if own.age <= from_etcd.age => Ok(Some(own)),
+        (_, Some(from_etcd)) => Ok(Some(from_etcd)),
         (own, None) => own,
     }
 }
@@ -147,9 +147,9 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
 /// I/O.
 pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
-        Newest::Nothing => handle.directory.is_lazy,
-        Newest::Answer { .. } => after_a_response,
-        Newest::Withheld => false,
+        LatestResponse::Nothing => handle.directory.is_lazy,
+        LatestResponse::Answer { .. } => after_a_response,
+        LatestResponse::Withheld => false,
     };
     let writer = &handle.range.accepted;
     match writer.content() {

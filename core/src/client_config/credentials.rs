@@ -18,7 +18,7 @@ pub(crate) struct Credentials {
 /// A password is wiped from memory when its last copy is dropped, and is never printed.
 #[derive(Clone)]
 pub(crate) enum Password {
-    Given(Zeroizing<String>),
+    Literal(Zeroizing<String>),
     /// A file that is read again for each authentication.
     File(PathBuf),
 }
@@ -28,7 +28,7 @@ impl Password {
     pub(crate) fn with_absolute_paths(self) -> Self {
         match self {
             Self::File(path) => Self::File(std::path::absolute(&path).unwrap_or(path)),
-            given => given,
+            literal => literal,
         }
     }
 
@@ -38,7 +38,7 @@ impl Password {
     /// Why its file cannot be used.
     pub(crate) async fn current(self) -> Result<Zeroizing<String>, String> {
         match self {
-            Self::Given(password) => Ok(password),
+            Self::Literal(password) => Ok(password),
             Self::File(path) => tokio::task::spawn_blocking(move || read_file(&path))
                 .await
                 .unwrap_or_else(|error| Err(format!("password_file: {error}"))),

@@ -28,8 +28,8 @@ fn endpoints_are_read_as_written() {
         ("my_etcd:2379", false, "http://my_etcd:2379"),
         ("http://localhost:2379/", false, "http://localhost:2379"),
     ];
-    for (text, tls, redacted) in table {
-        assert_eq!(Address::parse(text, tls).unwrap().to_string(), redacted, "{text}");
+    for (text, tls, expected) in table {
+        assert_eq!(Address::parse(text, tls).unwrap().to_string(), expected, "{text}");
     }
 }
 

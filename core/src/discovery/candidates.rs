@@ -61,7 +61,7 @@ impl Candidates {
 
     /// The next instance that is not avoided. If all are, they get equal shares: a dead instance with a large weight
     /// would keep calls from reaching a healthy one.
-    pub(super) fn in_turn<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
+    pub(super) fn pick_next<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
         let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, round_robin));
         usable.or_else(|| self.all.next(instances, round_robin))
     }
@@ -83,7 +83,7 @@ impl Group {
             sum
         };
         let sums = if weighted { members().map(add).collect() } else { Vec::new() };
-        Self { number: round_robin::number_of(members()), positions, sums }
+        Self { number: round_robin::set_id(members()), positions, sums }
     }
 
     fn is_weighted(&self) -> bool {
@@ -100,7 +100,7 @@ impl Group {
         let turn = round_robin.next_in(self.number);
         let chosen = self.sums.last().map_or(turn % self.positions.len(), |total| {
             // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
-            let point = unit((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
+            let point = to_unit_interval((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
             self.sums.partition_point(|sum| *sum <= point).min(last)
         });
         Some(&instances[self.positions[chosen]])
@@ -128,7 +128,7 @@ impl Group {
         let weight = |instance: &ListedInstance| if self.is_weighted() { instance.weight() } else { 1.0 };
         loop {
             let usable = self.members(instances).filter(|instance| instance.health().is_usable(|| *now));
-            let draws = usable.map(|instance| (draw(key, &instance.id).ln() / weight(instance), instance));
+            let draws = usable.map(|instance| (score(key, &instance.id).ln() / weight(instance), instance));
             let (_, chosen) = draws.max_by(|(a, _), (b, _)| a.total_cmp(b))?;
             // If another call was faster, the instance is no longer usable.
             if chosen.health().take(|| *now) {
@@ -139,15 +139,15 @@ impl Group {
 }
 
 /// The score of an instance for a key: above 0 and below 1, and the same in every process and version.
-fn draw(key: &str, id: &str) -> f64 {
+fn score(key: &str, id: &str) -> f64 {
     let mut hasher = SipHasher13::new();
     for part in [key.as_bytes(), b"\0", id.as_bytes()] {
         hasher.write(part);
     }
-    unit(hasher.finish()).max(f64::MIN_POSITIVE)
+    to_unit_interval(hasher.finish()).max(f64::MIN_POSITIVE)
 }
 
 /// Maps a number to the interval [0, 1), using its upper 53 bits, the precision of an `f64`.
-fn unit(number: u64) -> f64 {
+fn to_unit_interval(number: u64) -> f64 {
     (number >> 11) as f64 / (1_u64 << 53) as f64
 }

@@ -10,7 +10,7 @@ use crate::time::BootTime;
 
 /// How long an instance is avoided after a failure. A dead instance is listed for up to its TTL, 15 s by default, and
 /// by then it is gone.
-pub(super) const AVOIDED_FOR: Duration = Duration::from_secs(20);
+pub(super) const AVOID_DURATION: Duration = Duration::from_secs(20);
 
 /// The metadata entry that [`PickOptions::weighted`](super::PickOptions::weighted) reads.
 const WEIGHT: &str = "weight";
@@ -83,7 +83,7 @@ impl Health {
     /// A call has failed. Returns whether the instance was not avoided before.
     pub(super) fn failed(&self, now: BootTime) -> bool {
         self.failures.fetch_add(1, Ordering::SeqCst);
-        self.retry_at.swap(now.plus(AVOIDED_FOR).as_nanos(), Ordering::SeqCst) == 0
+        self.retry_at.swap(now.plus(AVOID_DURATION).as_nanos(), Ordering::SeqCst) == 0
     }
 
     /// How many failures were reported so far. A call reads this when it begins.
@@ -125,7 +125,7 @@ impl Health {
             0 => true,
             retry_at => {
                 let now = now();
-                let next = now.plus(AVOIDED_FOR).as_nanos();
+                let next = now.plus(AVOID_DURATION).as_nanos();
                 retry_at <= now.as_nanos()
                     && self.retry_at.compare_exchange(retry_at, next, Ordering::Relaxed, Ordering::Relaxed).is_ok()
             }

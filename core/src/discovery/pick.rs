@@ -138,7 +138,7 @@ impl Picker {
 
     /// Returns the instances in round-robin order, without those that are avoided. If all are avoided, all are
     /// returned.
-    pub(super) fn in_turn<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
+    pub(super) fn pick_next<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(BootTime::now);
         let next = || instances.get(self.round_robin.next_in(0).checked_rem(instances.len())?);
         for _ in instances {
@@ -158,7 +158,7 @@ impl Picker {
         let candidates = self.candidates(instances, options);
         match options.key {
             Some(key) => candidates.by_key(instances, key),
-            None => candidates.in_turn(instances, &self.round_robin),
+            None => candidates.pick_next(instances, &self.round_robin),
         }
     }
 

@@ -34,7 +34,7 @@ impl RoundRobin {
         Self { begin: AtomicUsize::new(fastrand::u32(1..) as usize) }
     }
 
-    /// The next position in the set of candidates with this number, see [`number_of`].
+    /// The next position in the set of candidates with this number, see [`set_id`].
     pub(super) fn next_in(&self, set: u64) -> usize {
         let begin = || self.begin.fetch_add(1, Ordering::Relaxed);
         let next = LAST.try_with(|last| {
@@ -56,7 +56,7 @@ fn address<T>(of: &T) -> u64 {
 
 /// Identifies a set of candidates. Each set has its own position. Otherwise, a thread that alternates between two
 /// filters could get the same instance of each every time.
-pub(super) fn number_of<'a>(candidates: impl Iterator<Item = &'a ListedInstance>) -> u64 {
+pub(super) fn set_id<'a>(candidates: impl Iterator<Item = &'a ListedInstance>) -> u64 {
     candidates.fold(0, |set: u64, instance| {
         // Without the shift, two sets whose memory addresses have the same sum would get the same number.
         let mixed = address(&**instance.health()).wrapping_mul(GOLDEN_RATIO);

@@ -19,7 +19,7 @@ use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::keyspace;
 use crate::time::{self, BootTime};
-use crate::view::{self, Reader, Seen, Writer};
+use crate::view::{self, Reader, ChangeCursor, Writer};
 use crate::watch::Update;
 
 const OP: &str = "discovery.view";
@@ -56,11 +56,11 @@ pub struct ViewOptions {
 pub struct ServiceView(Arc<Inner>);
 
 /// The instances of the view's state, for readers that must take no lock.
-type Listed = Arc<ArcSwap<Arc<[Arc<ListedInstance>]>>>;
+type SharedInstances = Arc<ArcSwap<Arc<[Arc<ListedInstance>]>>>;
 
 struct Inner {
     reader: Reader<ViewState>,
-    listed: Listed,
+    listed: SharedInstances,
     picker: Picker,
 }
 
@@ -78,7 +78,7 @@ impl ServiceView {
     /// random instance, so that the clients of a fleet do not all call the same instance first. Instances with
     /// [reported failures](ServiceView::report_failure) are avoided.
     pub fn pick(&self) -> Option<Descriptor> {
-        self.0.picker.in_turn(&self.0.listed.load()).map(|instance| Descriptor::clone(instance))
+        self.0.picker.pick_next(&self.0.listed.load()).map(|instance| Descriptor::clone(instance))
     }
 
     /// [`ServiceView::pick`] with options: only some instances, by a key, or weighted. None when no instance is
@@ -86,7 +86,7 @@ impl ServiceView {
     ///
     /// With a key or a filter, it looks at every instance. Otherwise it does so once after each change of the list.
     pub fn pick_with(&self, options: &PickOptions<'_>) -> Option<Descriptor> {
-        self.picked(options, |instance| Descriptor::clone(instance))
+        self.pick_and_map(options, |instance| Descriptor::clone(instance))
     }
 
     /// Picks an instance as [`ServiceView::pick_with`] does, for a call whose result is reported.
@@ -109,10 +109,10 @@ impl ServiceView {
     /// # }
     /// ```
     pub fn call(&self, options: &PickOptions<'_>) -> Option<ServiceCall> {
-        self.picked(options, ServiceCall::begin)
+        self.pick_and_map(options, ServiceCall::begin)
     }
 
-    fn picked<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
+    fn pick_and_map<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
         self.0.picker.with_options(&self.0.listed.load(), options).map(take)
     }
 
@@ -183,7 +183,7 @@ impl ServiceView {
 
     /// The future changes of the list. Each call returns an independent subscription.
     pub fn changes(&self) -> ViewChanges {
-        ViewChanges { view: self.clone(), seen: Seen::default() }
+        ViewChanges { view: self.clone(), seen: ChangeCursor::default() }
     }
 
     /// The key of the service, which errors contain.
@@ -198,7 +198,7 @@ impl ServiceView {
 #[derive(Clone, Debug)]
 pub struct ViewChanges {
     view: ServiceView,
-    seen: Seen,
+    seen: ChangeCursor,
 }
 
 impl ViewChanges {
@@ -247,7 +247,7 @@ impl Client {
         let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last));
         let key = self.keyspace().service(name, "");
         let (writer, reader) = view::open(self, OP, key.clone().into(), entries(self, name), updater.state());
-        let (listed, cache) = (Listed::default(), CachedInstances::new(self, name));
+        let (listed, cache) = (SharedInstances::default(), CachedInstances::new(self, name));
         self.tasks().spawn(ViewTask { key, writer, listed: Arc::clone(&listed), updater, cache }.run());
         Ok(ServiceView(Arc::new(Inner { reader, listed, picker: Picker::new() })))
     }
@@ -257,7 +257,7 @@ impl Client {
 struct ViewTask {
     key: String,
     writer: Writer<ViewState>,
-    listed: Listed,
+    listed: SharedInstances,
     updater: ViewUpdater,
     /// Stores the instances for the next start, in case etcd is unavailable then.
     cache: CachedInstances,

@@ -98,7 +98,8 @@ impl Client {
     /// use std::ops::ControlFlow;
     /// use std::time::Duration;
     ///
-    /// let done = client.run_as_leader_fallible("reporter", "10.0.0.7:8080", Duration::from_secs(10), async |leadership| {
+    /// let ttl = Duration::from_secs(10);
+    /// let done = client.run_as_leader_fallible("reporter", "10.0.0.7:8080", ttl, async |leadership| {
     ///     let report = std::fs::read("report.txt")?;
     ///     let revision = leadership.put("/reports/last", report).await?;
     ///     Ok::<_, Box<dyn std::error::Error>>(ControlFlow::Break(revision))

@@ -40,19 +40,19 @@ fn chain(error: &Error) -> Vec<String> {
 #[test]
 fn a_chain_of_causes_is_printed_with_each_cause_once() {
     #[derive(Debug)]
-    struct Caused(&'static str, Option<Box<Caused>>);
-    impl fmt::Display for Caused {
+    struct ChainedError(&'static str, Option<Box<ChainedError>>);
+    impl fmt::Display for ChainedError {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             f.write_str(self.0)
         }
     }
-    impl StdError for Caused {
+    impl StdError for ChainedError {
         fn source(&self) -> Option<&(dyn StdError + 'static)> {
             self.1.as_deref().map(|cause| cause as _)
         }
     }
     let cause =
-        Caused("cannot read", Some(Box::new(Caused("disk full", Some(Box::new(Caused("too many logs", None)))))));
+        ChainedError("cannot read", Some(Box::new(ChainedError("disk full", Some(Box::new(ChainedError("too many logs", None)))))));
     let inner = Error::new(ErrorKind::Malformed, "config.load").with_source(cause);
     assert_eq!(chain(&inner), ["config.load: malformed: cannot read", "disk full", "too many logs"]);
     let outer = Error::new(ErrorKind::Lost, "run").with_source(inner);

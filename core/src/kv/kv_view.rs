@@ -8,7 +8,7 @@ use self::key_map::{KeyMap, KeyMapUpdater};
 use super::Kv;
 use crate::error::{Error, Result};
 use crate::kv_client::{KeyValue, Listing, Range};
-use crate::view::{self, Content, Reader, Seen, Writer};
+use crate::view::{self, Content, Reader, ChangeCursor, Writer};
 
 mod key_map;
 
@@ -116,7 +116,7 @@ impl KvView {
 
     /// The future changes of the view. Each call returns an independent subscription.
     pub fn changes(&self) -> KvViewChanges {
-        KvViewChanges { view: self.clone(), seen: Seen::default() }
+        KvViewChanges { view: self.clone(), seen: ChangeCursor::default() }
     }
 }
 
@@ -130,7 +130,7 @@ impl fmt::Debug for KvView {
 #[derive(Clone, Debug)]
 pub struct KvViewChanges {
     view: KvView,
-    seen: Seen,
+    seen: ChangeCursor,
 }
 
 impl KvViewChanges {

@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::kv_client::check_key;
 use crate::lease_client::Ttl;
 use crate::publication::{Publication, checked_value};
-use crate::publisher::{Plan, Subject};
+use crate::publisher::{Plan, KeyKind};
 
 const OP: &str = "kv.publish";
 
@@ -86,12 +86,12 @@ impl Kv {
         ttl: Duration,
         options: PublishOptions,
     ) -> Result<Publication> {
-        self.publishing(key.into(), value.into(), ttl, options)?.await
+        self.prepare_publish(key.into(), value.into(), ttl, options)?.await
     }
 
     /// [`Kv::publish_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn publishing(
+    pub(crate) fn prepare_publish(
         &self,
         key: Vec<u8>,
         value: Vec<u8>,
@@ -101,7 +101,7 @@ impl Kv {
         check_key(OP, &key)?;
         let (value, ttl) = (checked_value(OP, value)?, Ttl::new(OP, ttl, DEFAULT_TTL)?);
         self.client.check_open(OP)?;
-        let plan = Plan { subject: Subject::Key, key, value, ttl, exclusive, background, is_checked: false };
+        let plan = Plan { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, is_checked: false };
         let (client, timeout) = (self.client.clone(), self.kv_client.request_timeout());
         Ok(Box::pin(async move { Publication::start(client, plan).established(Some(timeout)).await }))
     }

@@ -6,7 +6,7 @@
 use super::range::check_end;
 use super::{KeyValue, Range, check_key, check_lease};
 use crate::error::Result;
-use crate::wire::{self, CompareResult, Compared, Operation, PutRequest, RequestOp, TxnRequest};
+use crate::wire::{self, CompareResult, CompareValue, Operation, PutRequest, RequestOp, TxnRequest};
 
 /// The operator of a comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,11 +27,11 @@ pub struct Compare {
     key: Vec<u8>,
     end: Vec<u8>,
     cmp: Cmp,
-    with: Compared,
+    with: CompareValue,
 }
 
 impl Compare {
-    fn new(key: impl Into<Vec<u8>>, cmp: Cmp, with: Compared) -> Self {
+    fn new(key: impl Into<Vec<u8>>, cmp: Cmp, with: CompareValue) -> Self {
         Self { key: key.into(), end: Vec::new(), cmp, with }
     }
 
@@ -42,27 +42,27 @@ impl Compare {
 
     /// Compares the revision at which this generation of the key was created.
     pub fn create_revision(key: impl Into<Vec<u8>>, cmp: Cmp, revision: i64) -> Self {
-        Self::new(key, cmp, Compared::CreateRevision(revision))
+        Self::new(key, cmp, CompareValue::CreateRevision(revision))
     }
 
     /// Compares the revision of the key's last change.
     pub fn mod_revision(key: impl Into<Vec<u8>>, cmp: Cmp, revision: i64) -> Self {
-        Self::new(key, cmp, Compared::ModRevision(revision))
+        Self::new(key, cmp, CompareValue::ModRevision(revision))
     }
 
     /// Compares how often the key was put since its creation.
     pub fn version(key: impl Into<Vec<u8>>, cmp: Cmp, version: i64) -> Self {
-        Self::new(key, cmp, Compared::Version(version))
+        Self::new(key, cmp, CompareValue::Version(version))
     }
 
     /// Compares the id of the key's lease.
     pub fn lease(key: impl Into<Vec<u8>>, cmp: Cmp, lease: i64) -> Self {
-        Self::new(key, cmp, Compared::Lease(lease))
+        Self::new(key, cmp, CompareValue::Lease(lease))
     }
 
     /// Compares the value.
     pub fn value(key: impl Into<Vec<u8>>, cmp: Cmp, value: impl Into<Vec<u8>>) -> Self {
-        Self::new(key, cmp, Compared::Value(value.into()))
+        Self::new(key, cmp, CompareValue::Value(value.into()))
     }
 
     /// Applies the condition to every key from the given one up to but not including `end`. If there is no key in that

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use super::random_id::random_id;
-use super::renewable::Renewable;
+use super::renewable::RenewalCheck;
 use super::stream::{Command, Task};
 use super::{CLOSED, LOG, Lease, Purpose, Ttl, UNKNOWN};
 use crate::error::{ErrorKind, Result};
@@ -38,7 +38,7 @@ struct Inner {
     kv_client: KvClient,
     tasks: Tasks,
     streams: Mutex<Vec<Stream>>,
-    renewable: Renewable,
+    renewable: RenewalCheck,
 }
 
 /// The handle of a keep-alive stream's task.
@@ -64,7 +64,7 @@ impl Stream {
 
 impl LeaseClient {
     pub(crate) fn new(kv_client: KvClient, tasks: Tasks) -> Self {
-        Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewable: Renewable::default() }))
+        Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewable: RenewalCheck::default() }))
     }
 
     #[cfg(test)]
@@ -106,14 +106,14 @@ impl LeaseClient {
 
     async fn grant_once(&self, kv_client: &KvClient, ttl: Ttl, purpose: Purpose) -> Result<Lease> {
         let id = random_id(kv_client.op())?;
-        let mut abandoned = Abandoned { leases: self, id, ttl, may_exist: AtomicBool::new(false) };
+        let mut revoke_on_drop = RevokeOnDrop { leases: self, id, ttl, may_exist: AtomicBool::new(false) };
         let sent = BootTime::now();
         let request = LeaseGrantRequest { ttl: ttl.seconds(), id };
-        let granted = kv_client.call_observed(&request, &[], CallKind::Repeatable, &abandoned.may_exist).await;
+        let granted = kv_client.call_observed(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
         // If the id already existed, the lease may belong to another client and must not be revoked.
         let is_unknown =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);
-        abandoned.may_exist = AtomicBool::new(is_unknown);
+        revoke_on_drop.may_exist = AtomicBool::new(is_unknown);
         Ok(Lease::new(id, Ttl::granted(granted?.ttl), sent, purpose))
     }
 
@@ -206,7 +206,7 @@ pub(crate) async fn revoke_once(kv_client: &KvClient, id: i64) -> Result<()> {
 }
 
 /// Revokes a lease whose grant was abandoned but may still be applied.
-struct Abandoned<'a> {
+struct RevokeOnDrop<'a> {
     leases: &'a LeaseClient,
     id: i64,
     ttl: Ttl,
@@ -214,7 +214,7 @@ struct Abandoned<'a> {
     may_exist: AtomicBool,
 }
 
-impl Drop for Abandoned<'_> {
+impl Drop for RevokeOnDrop<'_> {
     fn drop(&mut self) {
         if *self.may_exist.get_mut() {
             let (leases, id, ttl) = (self.leases.clone(), self.id, self.ttl.duration());

@@ -22,9 +22,9 @@ const TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Whether the leases of this client can be renewed, once that is known.
 #[derive(Debug, Default)]
-pub(super) struct Renewable(OnceCell<bool>);
+pub(super) struct RenewalCheck(OnceCell<bool>);
 
-impl Renewable {
+impl RenewalCheck {
     /// Checks that leases can be renewed. A client with a password sends one request for this, before its first lease.
     /// Behind the proxy, it also tries a renewal.
     ///

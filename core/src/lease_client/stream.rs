@@ -201,8 +201,8 @@ impl Task {
     async fn after(&mut self, ended: Result<()>, token: TokenVersion) {
         let Err(error) = ended else { return };
         tracing::debug!(target: LOG, %error, leases = self.renewals.len(), "keep-alive stream ended");
-        let passing = [ErrorKind::Unavailable, ErrorKind::DeadlineExceeded, ErrorKind::Unauthenticated];
-        let refused = !passing.contains(&error.kind());
+        let transient = [ErrorKind::Unavailable, ErrorKind::DeadlineExceeded, ErrorKind::Unauthenticated];
+        let refused = !transient.contains(&error.kind());
         if let Some(lease) = self.renewals.stream_ended(refused) {
             let id = lease.id();
             tracing::warn!(target: LOG, %error, lease = format_args!("{id:x}"), "a lease ended the stream twice and is renewed alone");
@@ -297,8 +297,8 @@ fn give_up(stream: &KeepAlive) -> Error {
 async fn later_read_answered(transport: Transport, failures: u32) {
     tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
     loop {
-        // A proxy that uses round robin may pass one read to the frozen member too, so several are sent at once. With the
-        // same number of requests between two streams, it could pass every stream to the same member.
+        // A proxy that uses round robin may pass one read to the frozen member too, so several are sent at once. With
+        // the same number of requests between two streams, it could pass every stream to the same member.
         let mut reads: FuturesUnordered<_> =
             (0..fastrand::u8(2..=3)).map(|_| Box::pin(transport.is_answering(Deadline::after(OPEN_TIMEOUT)))).collect();
         while let Some(is_answered) = reads.next().await {

@@ -28,7 +28,7 @@ mod store;
 pub use self::listing::{Job, JobState};
 use self::record::{Period, Record, Verdict, millis};
 pub use self::run::Run;
-use self::store::{JobStore, Written};
+use self::store::{JobStore, ReplaceOutcome};
 
 const OP: &str = "job.once";
 
@@ -144,12 +144,12 @@ impl Client {
     /// # Cancel safety
     /// Same as for [`Client::once`].
     pub async fn once_with(&self, name: &str, options: OnceOptions) -> Result<Option<Run>> {
-        self.starting_once(name, options)?.await
+        self.prepare_once(name, options)?.await
     }
 
     /// [`Client::once_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn starting_once(
+    pub(crate) fn prepare_once(
         &self,
         name: &str,
         options: OnceOptions,
@@ -176,7 +176,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
         value: b"",
         ttl,
         deadline,
-        places: None,
+        on_position: None,
     };
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
     let mut is_taken = false;
@@ -213,9 +213,9 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     loop {
         let claim = Record::claim(period, owner.token(), stored.record.as_ref());
         match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {
-            Written::At(_) if !owner.is_held() => return Err(owner.lost(OP).with_maybe_applied(true)),
-            Written::At(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
-            Written::Changed(current) => stored = current,
+            ReplaceOutcome::At(_) if !owner.is_held() => return Err(owner.lost(OP).with_maybe_applied(true)),
+            ReplaceOutcome::At(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
+            ReplaceOutcome::Changed(current) => stored = current,
         }
         if !is_open(&store, period, stored.record.as_ref())? {
             // Dropping the owner releases the lock in the background.

@@ -1,4 +1,4 @@
-//! Watches the predecessors that a contender waits for.
+//! Watches the predecessors that a contender waits for: its blockers.
 
 use std::collections::HashMap;
 

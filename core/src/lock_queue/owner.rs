@@ -12,7 +12,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, Guard, WRITE_TIMEOUT};
 use crate::lease_client::{CLOSED, Lease};
 use crate::loss_reason::LossReason;
-use crate::monitoring::{Describe, Listed};
+use crate::monitoring::{StatusSource, StatusGuard};
 use crate::time::{Deadline, jittered};
 use crate::transport::CallKind;
 use crate::watch::{WATCH_DELAY, Watches};
@@ -31,7 +31,7 @@ pub(crate) struct Owner {
     /// Cancelled once the key is gone after a release.
     withdrawn: CancellationToken,
     lease: Lease,
-    _listed: Listed,
+    _status_guard: StatusGuard,
 }
 
 /// The entry of an owner in the client's status.
@@ -41,7 +41,7 @@ struct StatusEntry {
     lease: Lease,
 }
 
-impl Describe for StatusEntry {
+impl StatusSource for StatusEntry {
     fn key(&self) -> String {
         self.key.clone()
     }
@@ -129,7 +129,7 @@ impl Owner {
         let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;
         let monitor = kv_client.transport().monitor().clone();
         let holding = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
-        let _listed = monitor.list(kind, Arc::new(holding));
+        let _status_guard = monitor.list(kind, Arc::new(holding));
         let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
         let (ending, losing) = (state.clone(), lease.clone());
         tasks.spawn(async move {
@@ -140,7 +140,7 @@ impl Owner {
         });
         let withdrawn = entry.gone();
         let release = tokio::sync::Mutex::new(Release { entry: Some(entry), result: None });
-        Ok(Self { key: key.to_owned(), contender, revision, state, contenders, release, withdrawn, lease, _listed })
+        Ok(Self { key: key.to_owned(), contender, revision, state, contenders, release, withdrawn, lease, _status_guard })
     }
 
     /// The lock's or election's key.

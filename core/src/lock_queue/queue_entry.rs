@@ -26,7 +26,7 @@ pub(super) struct QueueEntry {
 }
 
 /// The result of entering the queue: the key exists.
-pub(super) struct Entered {
+pub(super) struct EnterResult {
     /// The create revision of the key.
     pub(super) revision: i64,
     /// The result of `Mode::reads` when our key was put. None if the queue must still be read.

@@ -1,4 +1,7 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
+//!
+//! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
+//! (see [`crate::session`]).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

@@ -34,7 +34,7 @@ impl Kind {
 }
 
 /// Something that is listed in the status of the client. Its state is read on demand.
-pub(crate) trait Describe: Send + Sync {
+pub(crate) trait StatusSource: Send + Sync {
     /// The key in etcd; for a lease, its id.
     fn key(&self) -> String;
 
@@ -60,7 +60,7 @@ struct Entries {
 struct Entry {
     kind: Kind,
     since: u64,
-    holding: Arc<dyn Describe>,
+    holding: Arc<dyn StatusSource>,
 }
 
 impl fmt::Debug for Entry {
@@ -85,13 +85,13 @@ impl StatusEntries {
 
 /// Keeps an entry in the list. Dropping it removes the entry.
 #[derive(Debug)]
-pub(crate) struct Listed {
+pub(crate) struct StatusGuard {
     monitor: Monitor,
     number: u64,
 }
 
-impl Listed {
-    pub(super) fn new(monitor: Monitor, kind: Kind, holding: Arc<dyn Describe>) -> Self {
+impl StatusGuard {
+    pub(super) fn new(monitor: Monitor, kind: Kind, holding: Arc<dyn StatusSource>) -> Self {
         let entry = Entry { kind, since: unix_seconds(), holding };
         let number = {
             let mut status_entries = locked(&monitor.0.status_entries.0);
@@ -104,7 +104,7 @@ impl Listed {
     }
 }
 
-impl Drop for Listed {
+impl Drop for StatusGuard {
     fn drop(&mut self) {
         let removed = locked(&self.monitor.0.status_entries.0).entries.remove(&self.number);
         // Dropped after the list was unlocked.

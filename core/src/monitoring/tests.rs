@@ -1,15 +1,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ClientStatus, Describe, HoldingStatus, Kind, Monitor, check_label};
+use super::{ClientStatus, StatusSource, HoldingStatus, Kind, Monitor, check_label};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};
 use crate::loss_reason::LossReason;
 
-struct Thing(&'static str);
+struct FakeWatch(&'static str);
 
-impl Describe for Thing {
+impl StatusSource for FakeWatch {
     fn key(&self) -> String {
         self.0.to_owned()
     }
@@ -26,7 +26,7 @@ impl Describe for Thing {
 #[test]
 fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
     let monitor = Monitor::default();
-    let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.list(Kind::Watch, Arc::new(Thing(key)))).into();
+    let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.list(Kind::Watch, Arc::new(FakeWatch(key)))).into();
     let keys = || monitor.0.status_entries.of(Kind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
     assert_eq!(keys(), ["b", "a", "c"]);
     drop(listed);

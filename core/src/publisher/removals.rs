@@ -35,6 +35,6 @@ impl Removals {
 
 impl fmt::Debug for Removals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Departures").finish_non_exhaustive()
+        f.debug_struct("Removals").finish_non_exhaustive()
     }
 }

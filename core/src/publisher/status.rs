@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KvClient;
 use crate::lease_client::{Lease, Ttl};
-use crate::monitoring::Describe;
+use crate::monitoring::StatusSource;
 use crate::sync::locked;
 
 /// Users configure their logs by this name.
@@ -18,7 +18,7 @@ pub(super) const LOG: &str = "gocore_etcd_core::registry";
 
 /// What to publish, and how.
 pub(crate) struct Plan {
-    pub(crate) subject: Subject,
+    pub(crate) key_kind: KeyKind,
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
     pub(crate) ttl: Ttl,
@@ -32,14 +32,14 @@ pub(crate) struct Plan {
 
 /// The kind of a published key. Only errors and the log differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Subject {
+pub(crate) enum KeyKind {
     /// An instance of a service.
     Instance,
     /// A key in a user-defined layout.
     Key,
 }
 
-impl Subject {
+impl KeyKind {
     pub(crate) fn op(self) -> &'static str {
         self.choose("registry.register", "kv.publish")
     }
@@ -72,7 +72,7 @@ pub enum RegistrationState {
 ///
 /// A program may keep many thousand registrations, so this is smaller than a channel.
 pub(super) struct Shared {
-    pub(super) subject: Subject,
+    pub(super) key_kind: KeyKind,
     pub(super) key: Box<[u8]>,
     pub(super) kv_client: KvClient,
     /// Whether a write of the key may have reached a server. Up to date once the registration has ended.
@@ -82,7 +82,7 @@ pub(super) struct Shared {
     changed: Notify,
 }
 
-impl Describe for Shared {
+impl StatusSource for Shared {
     fn key(&self) -> String {
         String::from_utf8_lossy(&self.key).into_owned()
     }
@@ -115,8 +115,8 @@ impl Shared {
             failure: None,
             removed: None,
         };
-        let (subject, key, status) = (plan.subject, plan.key.as_slice().into(), Mutex::new(status));
-        Self { subject, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
+        let (key_kind, key, status) = (plan.key_kind, plan.key.as_slice().into(), Mutex::new(status));
+        Self { key_kind, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
     }
 
     /// The key, for the log.
@@ -148,7 +148,7 @@ impl Shared {
         self.change(|status| status.state = state);
         match (published, state) {
             (_, RegistrationState::Recovering) => {
-                let (key, what) = (self.printable_key(), self.subject.choose("an instance", "a published key"));
+                let (key, what) = (self.printable_key(), self.key_kind.choose("an instance", "a published key"));
                 tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
             }
             (RegistrationState::Recovering, _) => self.log_restored(),
@@ -159,7 +159,7 @@ impl Shared {
     /// Logs that others see the instance again.
     pub(super) fn log_restored(&self) {
         self.kv_client.transport().monitor().metrics().registered_again();
-        let what = self.subject.choose("an instance is registered", "a key is published");
+        let what = self.key_kind.choose("an instance is registered", "a key is published");
         tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
     }
 
@@ -348,12 +348,12 @@ impl Status {
     }
 
     /// The result of storing this version; None while it is pending.
-    pub(super) fn outcome(&self, subject: Subject, version: u64) -> Option<Result<()>> {
+    pub(super) fn outcome(&self, key_kind: KeyKind, version: u64) -> Option<Result<()>> {
         match (self.state, &self.failure) {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),
             (RegistrationState::Deregistered, _) => {
-                let why = subject.choose("it was deregistered", "it was unpublished");
-                Some(Err(Error::new(ErrorKind::Closed, subject.op()).with_detail(why)))
+                let why = key_kind.choose("it was deregistered", "it was unpublished");
+                Some(Err(Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why)))
             }
             _ if self.stored >= version => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use super::ownership::{KeyState, Ownership};
 use super::removals::Removals;
-use super::status::{LOG, Plan, RegistrationState, Shared, Status, Subject};
+use super::status::{LOG, Plan, RegistrationState, Shared, Status, KeyKind};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::lease_client::{CLOSED, Lease, LeaseClient, Ttl};
-use crate::monitoring::{Kind, Listed};
+use crate::monitoring::{Kind, StatusGuard};
 use crate::tasks::Tasks;
 use crate::time::Backoff;
 use crate::watch::{WATCH_DELAY, Watch, Watches};
@@ -40,7 +40,7 @@ pub(super) struct Task {
     earlier: Vec<Lease>,
     /// Watches the instance's key, once it was written.
     watch: Option<Watch>,
-    _listed: Listed,
+    _status_guard: StatusGuard,
 }
 
 impl Task {
@@ -54,7 +54,7 @@ impl Task {
             leases,
             watches,
             tasks,
-            _listed: shared.kv_client.transport().monitor().list(Kind::Instance, shared.clone()),
+            _status_guard: shared.kv_client.transport().monitor().list(Kind::Instance, shared.clone()),
             shared,
             ttl: plan.ttl,
             exclusive: plan.exclusive,
@@ -129,7 +129,7 @@ impl Task {
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
             let key = self.shared.printable_key();
             if is_new_error && !error.is_retryable() {
-                let what = self.shared.subject.choose("an instance cannot be registered", "a key cannot be published");
+                let what = self.shared.key_kind.choose("an instance cannot be registered", "a key cannot be published");
                 tracing::warn!(target: LOG, %error, key, "{what}; trying again");
             } else {
                 tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
@@ -160,14 +160,14 @@ impl Task {
         }
         let Self { shared, lease, watch, ownership, tasks, .. } = self;
         let (Some(lease), Some(watch)) = (lease.as_ref(), watch.as_mut()) else { return KeyState::Outdated };
-        let asked = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
+        let needs_action = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
             match lease.why_lost() {
                 Some(CLOSED) => return KeyState::Outdated,
                 Some(why) => {
-                    let what = shared.subject.choose("a registration", "a published key");
+                    let what = shared.key_kind.choose("a registration", "a published key");
                     tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} has ended");
                     break;
                 }
@@ -179,7 +179,7 @@ impl Task {
                 () = tasks.closing() => return KeyState::Outdated,
                 () = lease_changed => continue,
                 update = watch.next() => ownership.on_update(update),
-                () = shared.until(asked) => return KeyState::Outdated,
+                () = shared.until(needs_action) => return KeyState::Outdated,
             };
             match found {
                 KeyState::Ours(_) => {}
@@ -199,7 +199,7 @@ impl Task {
     /// meanwhile, the next write takes a new one.
     async fn until_resumed(&mut self) -> KeyState {
         let Self { shared, watch, ownership, tasks, .. } = self;
-        let asked = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
+        let needs_action = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
         while !ownership.may_exist() {
             let update = async {
                 match watch {
@@ -210,7 +210,7 @@ impl Task {
             tokio::select! {
                 biased;
                 () = tasks.closing() => break,
-                () = shared.until(asked) => break,
+                () = shared.until(needs_action) => break,
                 // Another process that has registered the id meanwhile keeps it. `write` finds out.
                 update = update => drop(ownership.on_update(update)),
             }
@@ -223,17 +223,17 @@ impl Task {
     async fn stop_on_conflict(&mut self, other: &[u8]) {
         let is_refused = self.exclusive && !self.ownership.was_stored();
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
-        let subject = self.shared.subject;
+        let key_kind = self.shared.key_kind;
         let what = match is_refused {
             // The other one may be of this process too.
-            true => subject.choose("the id is registered already", "the key exists already"),
+            true => key_kind.choose("the id is registered already", "the key exists already"),
             false => {
-                subject.choose("another process has registered the same id", "another process has written the key")
+                key_kind.choose("another process has registered the same id", "another process has written the key")
             }
         };
-        let address = address_of(subject, other);
+        let address = address_of(key_kind, other);
         let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));
-        let error = Error::new(kind, subject.op()).with_key(&self.shared.key).with_detail(why);
+        let error = Error::new(kind, key_kind.op()).with_key(&self.shared.key).with_detail(why);
         tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this one stops");
         self.watch = None;
         for lease in self.earlier.drain(..).chain(self.lease.take()) {
@@ -248,9 +248,9 @@ impl Task {
 }
 
 /// The address of an instance that another program has written, for messages. The values of other keys may be secret.
-fn address_of(subject: Subject, value: &[u8]) -> Option<String> {
+fn address_of(key_kind: KeyKind, value: &[u8]) -> Option<String> {
     let address = |other: Descriptor| printable(other.address.as_bytes());
-    (subject == Subject::Instance)
+    (key_kind == KeyKind::Instance)
         .then(|| Descriptor::from_value(value).map_or_else(|_| "(unreadable)".to_owned(), address))
 }
 

@@ -61,7 +61,7 @@ impl Sessions {
     /// Safe: a separate task starts the session, and other callers can still join it. If none does, it ends after its
     /// TTL.
     pub(crate) async fn join(&self, ttl: Ttl, op: &'static str, deadline: Deadline) -> Result<Session> {
-        for turn in 0..MAX_JOIN_ATTEMPTS {
+        for attempt in 0..MAX_JOIN_ATTEMPTS {
             let (number, pending, is_new) = self.current(ttl);
             let began = tokio::select! {
                 biased;
@@ -71,7 +71,7 @@ impl Sessions {
             match began {
                 // After the first attempt, the session was started for this call. It is accepted even if its first
                 // renewal is already overdue.
-                Ok(Ok(state)) => match Session::join(state, turn == 0) {
+                Ok(Ok(state)) => match Session::join(state, attempt == 0) {
                     Some(session) => return Ok(session),
                     // Retired, lost or suspect in the meantime.
                     None => self.forget(ttl, number),
@@ -79,7 +79,7 @@ impl Sessions {
                 // The lease expired before its record was put, because the network or this process was too slow.
                 Ok(Err(error)) if error.kind() == ErrorKind::Lost => self.forget(ttl, number),
                 // An earlier call started the session that failed. This call has time left to start another.
-                Ok(Err(error)) if turn == 0 && !is_new && error.is_retryable() => self.forget(ttl, number),
+                Ok(Err(error)) if attempt == 0 && !is_new && error.is_retryable() => self.forget(ttl, number),
                 Ok(Err(error)) => {
                     self.forget(ttl, number);
                     return Err(error.with_op(op));

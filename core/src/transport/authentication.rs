@@ -6,7 +6,7 @@ use super::error_class;
 use super::handle::{Inner, Transport};
 use super::retry::Call;
 use super::retry_policy::CallKind;
-use super::token::{Granted, Login, TokenVersion};
+use super::token::{AuthOutcome, Login, TokenVersion};
 use crate::client_config::Password;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
@@ -34,7 +34,7 @@ impl Transport {
 
     /// Sets the password with which the next token is requested. Returns false if the client has no user.
     pub(crate) fn set_password(&self, password: Zeroizing<String>) -> bool {
-        self.0.router.shared.tokens.set_password(Password::Given(password))
+        self.0.router.shared.tokens.set_password(Password::Literal(password))
     }
 
     /// Returns an error if `reason` says that a watch was cancelled because of its auth token. The caller must then
@@ -56,13 +56,13 @@ impl Transport {
         Box::pin(router.shared.tokens.renew(op, seen, deadline, tasks, authenticate)).await
     }
 
-    async fn authenticate(&self, op: &'static str, user: Login) -> Result<Granted> {
+    async fn authenticate(&self, op: &'static str, user: Login) -> Result<AuthOutcome> {
         let deadline = Deadline::after(self.0.renewal_timeout);
         let call = Call { op, key: &[], deadline, kind: CallKind::Repeatable, sent: None };
         let request = AuthenticateRequest { name: user.name, password: user.password.to_string() };
         match self.call_once(call, &request).await {
-            Ok(response) => Ok(Granted::Token(response.token)),
-            Err(error) if error_class::is_not_enabled(&error.to_string()) => Ok(Granted::NotEnabled),
+            Ok(response) => Ok(AuthOutcome::Token(response.token)),
+            Err(error) if error_class::is_not_enabled(&error.to_string()) => Ok(AuthOutcome::NotEnabled),
             Err(error) => {
                 self.monitor().failed(&error);
                 Err(error)

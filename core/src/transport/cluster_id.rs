@@ -12,7 +12,7 @@ use super::http2::connection::Connection;
 use super::http2::grpc::PREFIX;
 use crate::wire::{StatusRequest, TxnRequest};
 
-/// The size limit for the status and transaction responses in `ask`. Each has only a header and a few small fields.
+/// The size limit for the status and transaction responses in `fetch`. Each has only a header and a few small fields.
 const MAX_RESPONSE: usize = 64 << 10;
 
 /// The protobuf tags of field 1 as a nested message and as a varint. Field 1 of each etcd response is the response
@@ -27,7 +27,7 @@ const MAX_START: usize = PREFIX + 3 + 10;
 /// A temporary error returned by a proxy, or by a member that cannot serve requests at the moment.
 #[derive(Debug, thiserror::Error)]
 #[error("no etcd serves requests there: {0}")]
-pub(super) struct Refused(String);
+pub(super) struct TemporaryRefusal(String);
 
 /// Queries which cluster `connection` reaches. Needs no user, no quorum and no proposal.
 ///
@@ -35,7 +35,7 @@ pub(super) struct Refused(String);
 /// then follows, which needs no permission.
 ///
 /// # Errors
-/// [`Refused`], or the error of the connection. If the request is refused permanently, the id is unknown.
+/// [`TemporaryRefusal`], or the error of the connection. If the request is refused permanently, the id is unknown.
 pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
     let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Retry;
     let response = match connection.call(None, &StatusRequest {}, MAX_RESPONSE).await {
@@ -45,7 +45,7 @@ pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
     match response {
         Ok(response) => Ok(of_response(&response)),
         Err(status) if status.source().is_some() => Err(status.into()),
-        Err(status) if is_temporary(&status) => Err(Refused(status.message().to_owned()).into()),
+        Err(status) if is_temporary(&status) => Err(TemporaryRefusal(status.message().to_owned()).into()),
         Err(_) => Ok(UNKNOWN_CLUSTER),
     }
 }

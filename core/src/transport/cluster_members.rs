@@ -23,7 +23,7 @@ use crate::time::{Deadline, jittered};
 use crate::wire::{MemberListRequest, Request};
 
 /// The addresses of a cluster's members.
-struct Advertised {
+struct AdvertisedAddresses {
     cluster_id: u64,
     addresses: HashSet<Address>,
 }
@@ -56,12 +56,12 @@ impl Transport {
     }
 
     /// The advertised addresses that this client can use.
-    async fn advertised(&self, deadline: Deadline) -> Result<Advertised> {
+    async fn advertised(&self, deadline: Deadline) -> Result<AdvertisedAddresses> {
         let call = Call { op: "client.sync", key: &[], deadline, kind: CallKind::Read, sent: None };
         let list = self.call(call, &MemberListRequest { linearizable: true }).await?;
         let urls = list.members.iter().filter(|member| !member.is_learner).flat_map(|member| &member.client_ur_ls);
         let addresses = self.usable(urls);
-        Ok(Advertised { cluster_id: cluster_id(&list), addresses })
+        Ok(AdvertisedAddresses { cluster_id: cluster_id(&list), addresses })
     }
 
     /// Parses the URLs and keeps those with the scheme (http or https) that the user configured: a member that
@@ -79,7 +79,7 @@ impl Transport {
     /// for each address of another cluster; `foreign` remembers these addresses.
     async fn confirmed(
         &self,
-        Advertised { cluster_id, mut addresses }: Advertised,
+        AdvertisedAddresses { cluster_id, mut addresses }: AdvertisedAddresses,
         deadline: Deadline,
         foreign: &mut HashSet<Address>,
     ) -> HashSet<Address> {
@@ -137,12 +137,12 @@ pub(super) async fn call_host<R: Request>(
     token: Option<&HeaderValue>,
     request: &R,
 ) -> Result<BytesMut, Status> {
-    let ask = |socket| {
+    let call_at = |socket| {
         let connection = Connection::new(&target.at(socket));
         Box::pin(async move { connection.call(token, request, R::METHOD.max_response).await })
     };
     let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;
-    Ok(select_ok(sockets.into_iter().map(ask)).await?.0)
+    Ok(select_ok(sockets.into_iter().map(call_at)).await?.0)
 }
 
 /// The cluster id in the response, or 0 if it has none, as in the responses of etcd's gRPC proxy.

@@ -171,9 +171,9 @@ impl ClusterVote {
 
     /// The votes, one for each socket address.
     fn tally<T: Ord>(&self, vote_of: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
-        let message =
+        let votes =
             self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), vote_of(voter)?)));
-        message.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
+        votes.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
     }
 }
 

@@ -188,8 +188,8 @@ impl Endpoint {
     pub(super) fn check_cluster(&self, found: u64, class: TrafficClass) -> Result<(), tonic::Status> {
         self.shared.cluster.check(found).map_err(|wrong| {
             // The probe then uses a new connection, which asks for the cluster id. For a unary request only half of the
-            // time: with the same number of requests between two attempts, a proxy that uses round robin could pass every
-            // attempt to the stray member.
+            // time: with the same number of requests between two attempts, a proxy that uses round robin could pass
+            // every attempt to the member of the other cluster.
             if class.is_stream() || fastrand::bool() {
                 self.replace_connection(TrafficClass::Unary);
                 self.replace_connection(class);

@@ -74,8 +74,8 @@ impl<'a, F> InFlightAttempts<'a, F> {
     }
 
     /// Call this when no response came for a while. Requests health probes. If the request is a write that was not sent
-    /// yet, also withdraws it. Any other request that is at its limit of attempts drops one whose connection was replaced. Returns
-    /// how many attempts were removed.
+    /// yet, also withdraws it. Any other request that is at its limit of attempts drops one whose connection was
+    /// replaced. Returns how many attempts were removed.
     pub(super) fn suspect(&mut self, kind: CallKind) -> u32 {
         for attempt in &self.attempts {
             attempt.attempt.suspect();

@@ -160,10 +160,10 @@ impl Drop for KeepAlive {
 
 async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Response<Responses>, Status> {
     let mut grpc = Grpc::new(tower::service_fn(move |request| {
-        let carried = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
+        let response = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.
-        let carried: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(carried);
-        carried
+        let response: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(response);
+        response
     }));
     let codec = ProstCodec::<LeaseKeepAliveRequest, LeaseKeepAliveResponse>::default();
     grpc.streaming(Request::new(ids), PathAndQuery::from_static(KEEP_ALIVE), codec).await

@@ -159,7 +159,7 @@ impl<'a> Probe<'a> {
                 return ProbeResult::wrong_cluster(wrong);
             }
             let cause = failure::root_cause(source);
-            if failure::find::<cluster_id::Refused>(source).is_some() {
+            if failure::find::<cluster_id::TemporaryRefusal>(source).is_some() {
                 return ProbeResult::misdirected(Verdict::Unreachable, cause);
             }
             let is_final =
@@ -174,7 +174,7 @@ impl<'a> Probe<'a> {
     async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
         let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
         connection
-            .send(self.token.as_ref(), &request, MAX_RESPONSE)
+            .call(self.token.as_ref(), &request, MAX_RESPONSE)
             .await
             .map(|response| cluster_id::of_response(&response))
     }

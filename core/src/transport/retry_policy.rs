@@ -83,8 +83,8 @@ impl RetryPolicy {
     }
 
     /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: writes
-    /// that will never be sent, or dropped attempts of another kind. `are_unresponsive` says that the endpoints of the others do not answer
-    /// probes either.
+    /// that will never be sent, or dropped attempts of another kind. `are_unresponsive` says that the endpoints of the
+    /// others do not answer probes either.
     pub(super) fn silent(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         self.uncertain |= self.kind == CallKind::Repeatable && withdrawn > 0;

@@ -31,7 +31,7 @@ pub(super) struct Token {
 }
 
 /// The result of an authentication.
-pub(super) enum Granted {
+pub(super) enum AuthOutcome {
     Token(String),
     /// The server has authentication disabled.
     NotEnabled,
@@ -115,7 +115,7 @@ impl Tokens {
         authenticate: impl Fn(Login) -> F,
     ) -> Result<()>
     where
-        F: Future<Output = Result<Granted>> + Send + 'static,
+        F: Future<Output = Result<AuthOutcome>> + Send + 'static,
     {
         let Some(credentials) = &self.credentials else { return Ok(()) };
         let renewing = async {
@@ -171,7 +171,7 @@ impl Tokens {
     fn finish_renewal(
         &self,
         op: &'static str,
-        granted: Result<Granted>,
+        granted: Result<AuthOutcome>,
         password: Zeroizing<String>,
         mut refusal: OwnedMutexGuard<Option<Refusal>>,
     ) -> Result<()> {
@@ -196,8 +196,8 @@ impl Tokens {
     }
 }
 
-fn header(op: &'static str, granted: Granted) -> Result<Option<HeaderValue>> {
-    let Granted::Token(token) = granted else {
+fn header(op: &'static str, granted: AuthOutcome) -> Result<Option<HeaderValue>> {
+    let AuthOutcome::Token(token) = granted else {
         tracing::warn!("authentication is not enabled on the server; the configured user is not used");
         return Ok(None);
     };

@@ -30,7 +30,7 @@ use super::token::TokenVersion;
 use super::traffic_class::{TrafficClass, WATCH};
 use crate::error::Result;
 use crate::time::BootTime;
-use crate::wire::{MAX, WatchRequest, WatchResponse};
+use crate::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
 
 const OP: &str = "watch";
 
@@ -165,14 +165,14 @@ async fn open(
     body: impl futures_core::Stream<Item = WatchRequest> + Send + 'static,
 ) -> Result<Response<Streaming<WatchResponse>>, Status> {
     let route = tower::service_fn(move |request| {
-        let carried = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
+        let sending = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
         let attempt = Arc::clone(&attempt);
-        let carried = carried.map_ok(|response| response.map(|inner| ObservedBody { inner, attempt }));
+        let sending = sending.map_ok(|response| response.map(|inner| ObservedBody { inner, attempt }));
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.
-        let carried: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(carried);
-        carried
+        let sending: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(sending);
+        sending
     });
-    let mut grpc = Grpc::new(route).max_decoding_message_size(MAX);
+    let mut grpc = Grpc::new(route).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.streaming(Request::new(body), PathAndQuery::from_static(WATCH), WatchCodec).await
 }
 

@@ -111,9 +111,9 @@ impl Buffer {
 
     fn change<T>(&self, change: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
-        let (before, was_overtaken) = (queue.changes.len(), queue.invalidated.is_some());
+        let (before, was_invalidated) = (queue.changes.len(), queue.invalidated.is_some());
         let changed = change(&mut queue);
-        if queue.invalidated.is_some() && !was_overtaken {
+        if queue.invalidated.is_some() && !was_invalidated {
             match queue.oldest_at.take() {
                 Some(since) => self.target.staleness.changes_discarded(since),
                 None => self.target.staleness.snapshot_needed(),
@@ -161,7 +161,7 @@ impl Drop for Buffer {
 }
 
 impl Queue {
-    fn push(&mut self, changes: Vec<Change>, most_changes: usize, most_bytes: usize) -> bool {
+    fn push(&mut self, changes: Vec<Change>, max_changes: usize, max_bytes: usize) -> bool {
         if self.invalidated.is_some() {
             return false;
         }
@@ -171,12 +171,12 @@ impl Queue {
             true => self.changes = changes.into(),
             false => self.changes.extend(changes),
         }
-        if self.changes.len() <= most_changes && self.bytes <= most_bytes {
+        if self.changes.len() <= max_changes && self.bytes <= max_bytes {
             return false;
         }
         self.coalesce();
         // Still more than half full. Coalescing at every push would cost more than a snapshot.
-        if self.changes.len() > most_changes / 2 || self.bytes > most_bytes / 2 {
+        if self.changes.len() > max_changes / 2 || self.bytes > max_bytes / 2 {
             self.invalidate(Cause::SlowConsumer);
         }
         !std::mem::replace(&mut self.is_behind, true)

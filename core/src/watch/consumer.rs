@@ -14,8 +14,8 @@ use super::target::Target;
 use super::{Cause, Update, Watches, stream};
 use crate::error::{ErrorKind, Result, printable};
 use crate::kv_client::{Range, Snapshot};
-use crate::monitoring::{Kind, Listed};
-use crate::tasks::Reading;
+use crate::monitoring::{Kind, StatusGuard};
+use crate::tasks::PendingRead;
 use crate::time::{Backoff, BootTime};
 
 /// The name of the operation that reads a snapshot, for errors.
@@ -47,16 +47,16 @@ pub(crate) struct Watch {
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
     /// The attempt to read the next snapshot.
-    reading: Reading<Option<Result<Started>>>,
+    reading: PendingRead<Option<Result<SnapshotRead>>>,
     backoff: Backoff,
     /// The errors that were already returned since the last successful snapshot.
     refused: Vec<ErrorKind>,
     /// Lists the watch in the client's status, if the application created it.
-    listed: Option<Listed>,
+    listed: Option<StatusGuard>,
 }
 
 /// A snapshot, when its read was sent and, if the watch had none, the feed of the changes after it.
-type Started = (Snapshot, BootTime, Option<Feed>);
+type SnapshotRead = (Snapshot, BootTime, Option<Feed>);
 
 /// A subscription to a stream. Dropping it ends the subscription.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ impl Watch {
             requested_at: BootTime::ZERO,
             applies_later: false,
             connected: None,
-            reading: Reading::none(),
+            reading: PendingRead::none(),
             backoff: Backoff::new(MIN_PAUSE, MAX_PAUSE),
             refused: Vec::new(),
             listed: None,
@@ -208,7 +208,7 @@ impl Watch {
 
     /// Reads the next snapshot and, if the watch has no feed, subscribes to the changes after it at once: the caller
     /// may poll for the result much later. Retries until etcd answers.
-    async fn snapshot(&mut self) -> Result<Started> {
+    async fn snapshot(&mut self) -> Result<SnapshotRead> {
         let mut pause = Duration::ZERO;
         loop {
             let start = || {
@@ -248,8 +248,8 @@ impl Watch {
                     continue;
                 }
             };
-            let passes = error.is_retryable() || matches!(error.kind(), ErrorKind::Compacted | ErrorKind::Closed);
-            if !passes && !self.refused.contains(&error.kind()) {
+            let is_transient = error.is_retryable() || matches!(error.kind(), ErrorKind::Compacted | ErrorKind::Closed);
+            if !is_transient && !self.refused.contains(&error.kind()) {
                 self.refused.push(error.kind());
                 return Err(error);
             }

@@ -158,16 +158,16 @@ impl Task {
     /// Serves one stream. Returns Ok only when all handles were dropped.
     async fn serve(&mut self, heartbeat: &mut Heartbeat) -> Result<()> {
         let failed = |why| Error::new(ErrorKind::Unavailable, "watch").with_detail(why);
-        let limit = Deadline::after(OPEN_TIMEOUT);
+        let deadline = Deadline::after(OPEN_TIMEOUT);
         let creations: VecDeque<i64> = self.watches.keys().copied().collect();
-        let unanswered = creations.iter().map(|id| (limit, *id)).collect();
+        let unanswered = creations.iter().map(|id| (deadline, *id)).collect();
         let mut requests = Requests { creations, unanswered, ..Requests::default() };
         self.watches.values_mut().for_each(Subscription::begin_again);
         let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
         let mut ids = WatchIds::default();
         ids.sent(first.id());
         let (first_start, first) = (first.start_revision(), first.request());
-        let Ok(opened) = limit.limit(self.transport.watch(first)).await else {
+        let Ok(opened) = deadline.limit(self.transport.watch(first)).await else {
             self.check_unanswered(&mut requests, &mut ids, false).await?;
             return Err(failed("no answer to a new watch stream"));
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::staleness::Staleness;
 use crate::error::printable;
 use crate::kv_client::Range;
-use crate::monitoring::{Describe, WatchMetrics};
+use crate::monitoring::{StatusSource, WatchMetrics};
 
 /// What is watched. The watch and its subscriptions share it.
 #[derive(Debug)]
@@ -25,7 +25,7 @@ impl Target {
     }
 }
 
-impl Describe for Target {
+impl StatusSource for Target {
     fn key(&self) -> String {
         printable(&self.key)
     }

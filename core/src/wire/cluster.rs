@@ -24,7 +24,7 @@ impl Request for CompactionRequest {
 pub(crate) struct LeaseLeasesRequest {}
 
 impl Request for LeaseLeasesRequest {
-    const METHOD: Method = Method::reading("/etcdserverpb.Lease/LeaseLeases");
+    const METHOD: Method = Method::with_large_response("/etcdserverpb.Lease/LeaseLeases");
     type Response = PbLeaseLeasesResponse;
 }
 
@@ -63,7 +63,7 @@ impl RawMessage {
 }
 
 impl Request for RawMessage {
-    const METHOD: Method = Method::reading("");
+    const METHOD: Method = Method::with_large_response("");
     type Response = Self;
 
     fn method(&self) -> Method {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-use super::{EventStream, Taken};
+use super::{EventStream, EventBatch};
 use crate::bridge::{CancelToken, Operation, Runtime, Timeout};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -38,7 +38,7 @@ fn no_notification(notifications: &Receiver<()>) -> bool {
     after.is_ok() && notifications.try_recv().is_err()
 }
 
-fn values(taken: Taken<u32>) -> (Vec<u32>, bool) {
+fn values(taken: EventBatch<u32>) -> (Vec<u32>, bool) {
     (taken.events.into_iter().map(|event| event.expect("a value")).collect(), taken.is_over)
 }
 

@@ -22,7 +22,7 @@ fn listening(max: LogLevel) -> (Arc<Log>, Arc<AtomicUsize>) {
 
 #[test]
 fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
-    let (loud, _) = listening(LogLevel::Debug);
+    let (verbose, _) = listening(LogLevel::Debug);
     let (warnings_only, _) = listening(LogLevel::Warn);
     tracing::debug!(key = "/a", "levels: a detail");
     tracing::trace!("levels: too verbose");
@@ -30,7 +30,7 @@ fn each_listener_gets_its_levels_and_the_message_precedes_the_fields() {
     tracing::error!(target: "h2::somebody_else", "levels: not ours");
     let warning = (LogLevel::Warn, "levels: a warning count=7".to_owned());
     let detail = (LogLevel::Debug, "levels: a detail key=\"/a\"".to_owned());
-    assert_eq!(taken(&loud, "levels:").0, [detail, warning.clone()]);
+    assert_eq!(taken(&verbose, "levels:").0, [detail, warning.clone()]);
     assert_eq!(taken(&warnings_only, "levels:").0, [warning]);
 }
 
@@ -49,11 +49,11 @@ fn a_slow_listener_is_woken_once_and_dropped_records_are_counted() {
 #[test]
 fn a_long_record_is_truncated_and_a_dropped_listener_is_removed() {
     let (log, wakes) = listening(LogLevel::Info);
-    tracing::info!(key = "é".repeat(MAX), after = 1, "cut: a long key");
+    tracing::info!(key = "é".repeat(MAX_TEXT_BYTES), after = 1, "cut: a long key");
     let (records, _) = taken(&log, "cut:");
     let text = &records[0].1;
     assert!(text.starts_with("cut: a long key key=\"é") && text.ends_with("é…"), "{}", &text[text.len() - 20..]);
-    assert!(text.len() < MAX + 30, "{}", text.len());
+    assert!(text.len() < MAX_TEXT_BYTES + 30, "{}", text.len());
 
     // Another test may be logging at this moment and still wake the listener. The next record removes it.
     drop(log);

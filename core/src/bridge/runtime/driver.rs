@@ -53,11 +53,11 @@ struct State {
     /// Whether the driver thread was asked to stop running the runtime, or has stopped and checks periodically.
     driver_thread_is_parked: bool,
     /// Whether an application thread runs the runtime, or is about to.
-    has_host_driver: bool,
+    app_thread_is_driver: bool,
     /// The number of application threads that wait without running the runtime.
     other_waiters: usize,
     /// The number of times that an application thread took over.
-    host_turns: u64,
+    app_thread_turns: u64,
     /// The number of waits in a row that found no other waiting thread.
     solo_waits: u32,
     /// Whether the driver thread must take over again.
@@ -103,11 +103,11 @@ impl RuntimeDriver {
         let mut state = self.state();
         let (mut seen_turns, mut checks) = (None, 0);
         loop {
-            let is_same = seen_turns == Some(state.host_turns);
-            if !state.has_host_driver && (is_same || state.wake_requested || state.other_waiters > 0) {
+            let is_same = seen_turns == Some(state.app_thread_turns);
+            if !state.app_thread_is_driver && (is_same || state.wake_requested || state.other_waiters > 0) {
                 break;
             }
-            seen_turns = Some(state.host_turns);
+            seen_turns = Some(state.app_thread_turns);
             checks = if is_same { checks + 1 } else { 0 };
             if checks == MAX_CHECKS_PER_TURN {
                 // If the turn is just ending by itself, this ends the next one early, which only costs a thread switch.
@@ -122,7 +122,7 @@ impl RuntimeDriver {
     /// Registers a thread that is about to wait, and decides whether it runs the runtime.
     pub(super) fn begin_wait(&self) -> Waiter<'_> {
         let mut state = self.state();
-        let is_only_waiter = !state.has_host_driver && state.other_waiters == 0;
+        let is_only_waiter = !state.app_thread_is_driver && state.other_waiters == 0;
         state.solo_waits = if is_only_waiter { state.solo_waits.saturating_add(1) } else { 0 };
         let driver_thread_is_parked = state.driver_thread_is_parked;
         if is_only_waiter
@@ -130,8 +130,8 @@ impl RuntimeDriver {
             && stack::has_room()
             && !is_ending()
         {
-            state.has_host_driver = true;
-            state.host_turns = state.host_turns.wrapping_add(1);
+            state.app_thread_is_driver = true;
+            state.app_thread_turns = state.app_thread_turns.wrapping_add(1);
             if !driver_thread_is_parked {
                 state.driver_thread_is_parked = true;
                 self.handover_requested.notify_one();
@@ -139,7 +139,7 @@ impl RuntimeDriver {
             return Waiter { driver: self, is_driver: true };
         }
         state.other_waiters += 1;
-        if driver_thread_is_parked && !state.has_host_driver {
+        if driver_thread_is_parked && !state.app_thread_is_driver {
             self.changed.notify_one();
         }
         Waiter { driver: self, is_driver: false }
@@ -148,7 +148,7 @@ impl RuntimeDriver {
     /// Wakes the driver thread if no thread runs the runtime, because there is new work.
     pub(super) fn wake_driver_thread(&self) {
         let mut state = self.state();
-        if !state.has_host_driver && state.driver_thread_is_parked {
+        if !state.app_thread_is_driver && state.driver_thread_is_parked {
             state.wake_requested = true;
             self.changed.notify_one();
         }
@@ -193,7 +193,7 @@ impl Waiter<'_> {
         }
         self.is_driver = false;
         let mut state = self.driver.state();
-        state.has_host_driver = false;
+        state.app_thread_is_driver = false;
         state.other_waiters += 1;
         Some(work)
     }
@@ -206,7 +206,7 @@ impl Drop for Waiter<'_> {
             state.other_waiters -= 1;
             return;
         }
-        state.has_host_driver = false;
+        state.app_thread_is_driver = false;
         if state.other_waiters > 0 {
             drop(state);
             self.driver.changed.notify_one();

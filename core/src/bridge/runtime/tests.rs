@@ -279,8 +279,8 @@ fn a_destructor_at_the_end_of_a_thread_may_still_call() {
         assert!(output.status.success(), "{output:?}");
         return;
     }
-    struct Closes(Option<Runtime>);
-    impl Drop for Closes {
+    struct CallOnDrop(Option<Runtime>);
+    impl Drop for CallOnDrop {
         fn drop(&mut self) {
             // This thread-local is older than tokio's, so tokio's is already destroyed.
             assert!(Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed()));
@@ -288,11 +288,11 @@ fn a_destructor_at_the_end_of_a_thread_may_still_call() {
         }
     }
     thread_local! {
-        static CLOSES: std::cell::RefCell<Closes> = const { std::cell::RefCell::new(Closes(None)) };
+        static CALL_ON_DROP: std::cell::RefCell<CallOnDrop> = const { std::cell::RefCell::new(CallOnDrop(None)) };
     }
     let runtime = new_runtime();
     let ends = thread::spawn(move || {
-        CLOSES.with_borrow_mut(|closes| closes.0 = Some(runtime.clone()));
+        CALL_ON_DROP.with_borrow_mut(|guard| guard.0 = Some(runtime.clone()));
         become_driver(&runtime);
     });
     ends.join().expect("no panic");

@@ -22,26 +22,26 @@ const HTTP2: &[u8] = b"h2";
 /// The TLS configuration that all endpoints of a client share.
 #[derive(Clone)]
 pub(crate) struct TlsMaterial {
-    renewable: Arc<Renewable>,
+    reloader: Arc<ConnectorReloader>,
     server_name: Option<ServerName<'static>>,
 }
 
 /// The TLS configuration for one endpoint, with the server name to verify.
 #[derive(Clone)]
 pub(crate) struct Tls {
-    renewable: Arc<Renewable>,
+    reloader: Arc<ConnectorReloader>,
     server_name: ServerName<'static>,
 }
 
 /// The current TLS configuration, and where to read it again. Certificates from cert-manager or Vault live for hours,
 /// so the files may be renewed while the program runs.
-struct Renewable {
+struct ConnectorReloader {
     config: TlsConfig,
-    current: Mutex<Current>,
+    current: Mutex<CurrentConnector>,
     hasher: RandomState,
 }
 
-struct Current {
+struct CurrentConnector {
     connector: TlsConnector,
     /// A hash of all documents that were read.
     fingerprint: u64,
@@ -67,7 +67,7 @@ impl TlsMaterial {
             Some(name) => name.clone(),
             None => server_name(host)?,
         };
-        Ok(Tls { renewable: self.renewable.clone(), server_name })
+        Ok(Tls { reloader: self.reloader.clone(), server_name })
     }
 }
 
@@ -80,9 +80,9 @@ impl Tls {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let connector = Renewable::connector(&self.renewable).await;
+        let connector = ConnectorReloader::connector(&self.reloader).await;
         let handshake = connector.connect(self.server_name.clone(), stream).await;
-        let stream = handshake.map_err(|error| self.renewable.config.with_hint(error))?;
+        let stream = handshake.map_err(|error| self.reloader.config.with_hint(error))?;
         match stream.get_ref().1.alpn_protocol() {
             Some(HTTP2) => Ok(stream),
             _ => Err("HTTP/2 was not negotiated".into()),
@@ -90,15 +90,15 @@ impl Tls {
     }
 }
 
-impl Renewable {
+impl ConnectorReloader {
     /// The connector for a new connection. It uses the current content of the files if that is valid.
     async fn connector(this: &Arc<Self>) -> TlsConnector {
         let files = [&this.config.ca, &this.config.cert, &this.config.key];
         if files.iter().any(|pem| pem.as_ref().and_then(Pem::file).is_some()) {
-            let renewable = Arc::clone(this);
+            let reloader = Arc::clone(this);
             // A file may be on a slow network file system. If the runtime cannot run the task, the current connector is
             // used.
-            match tokio::task::spawn_blocking(move || renewable.renew()).await {
+            match tokio::task::spawn_blocking(move || reloader.reload()).await {
                 Ok(Ok(true)) => tracing::info!("certificates were renewed: new connections use them"),
                 Ok(Err(why)) => {
                     tracing::warn!(why, "renewed certificates cannot be used; new connections use the previous ones");
@@ -113,7 +113,7 @@ impl Renewable {
     ///
     /// # Errors
     /// Why the new content cannot be used.
-    fn renew(&self) -> Result<bool, String> {
+    fn reload(&self) -> Result<bool, String> {
         let mut problems = Vec::new();
         let documents = self.config.read(&mut problems);
         let fingerprint = documents.fingerprint(&self.hasher);
@@ -123,7 +123,7 @@ impl Renewable {
         }
         let connector = self.config.connector(documents, &mut problems).filter(|_| problems.is_empty());
         let connector = connector.ok_or_else(|| problems.join("; "))?;
-        *locked(&self.current) = Current { connector, fingerprint };
+        *locked(&self.current) = CurrentConnector { connector, fingerprint };
         Ok(true)
     }
 }
@@ -138,9 +138,9 @@ impl TlsConfig {
         let connector = self.connector(documents, problems);
         let server_name = self.server_name.as_ref().map(|name| server_name(name)).transpose();
         let server_name = server_name.map_err(|why| problems.push(format!("tls.server_name: {why}"))).ok()?;
-        let current = Mutex::new(Current { connector: connector?, fingerprint });
-        let renewable = Arc::new(Renewable { config: self.with_absolute_paths(), current, hasher });
-        (problems.len() == before).then_some(TlsMaterial { renewable, server_name })
+        let current = Mutex::new(CurrentConnector { connector: connector?, fingerprint });
+        let reloader = Arc::new(ConnectorReloader { config: self.with_absolute_paths(), current, hasher });
+        (problems.len() == before).then_some(TlsMaterial { reloader, server_name })
     }
 
     /// A connector for the present content of the files, which are not read again.
@@ -177,14 +177,14 @@ impl TlsConfig {
             None => why,
         };
         let Documents { ca, cert, key } = documents;
-        let given = match ca {
+        let configured = match ca {
             None => Some(Vec::new()),
             Some(pem) => certificates(&pem).map_err(|why| note(".ca", about(&self.ca, why))).ok(),
         };
-        let roots = match (&self.ca, &given) {
+        let roots = match (&self.ca, &configured) {
             (None, _) => system_roots().map_err(|why| note("", why)).ok(),
-            (Some(_), Some(given)) if !given.is_empty() => {
-                roots(given).map_err(|why| note(".ca", about(&self.ca, why))).ok()
+            (Some(_), Some(configured)) if !configured.is_empty() => {
+                roots(configured).map_err(|why| note(".ca", about(&self.ca, why))).ok()
             }
             // The document could not be read, which was reported already.
             _ => None,
@@ -202,7 +202,7 @@ impl TlsConfig {
             }
         }
         let provider = provider();
-        let verifier = ServerVerifier::new(provider.clone(), roots?, given?).map_err(|why| note("", why)).ok()?;
+        let verifier = ServerVerifier::new(provider.clone(), roots?, configured?).map_err(|why| note("", why)).ok()?;
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|error| note("", error.to_string())).ok()?;
         // rustls calls this "dangerous" because a custom verifier may accept too much. This one is webpki's verifier

@@ -69,17 +69,17 @@ impl SignatureVerificationAlgorithm for P521 {
 pub(super) struct ServerVerifier {
     webpki: Arc<WebPkiServerVerifier>,
     /// The configured CA certificates, without those of the system.
-    given: Vec<CertificateDer<'static>>,
+    configured: Vec<CertificateDer<'static>>,
 }
 
 impl ServerVerifier {
     pub(super) fn new(
         provider: Arc<CryptoProvider>,
         roots: RootCertStore,
-        given: Vec<CertificateDer<'static>>,
+        configured: Vec<CertificateDer<'static>>,
     ) -> Result<Self, String> {
         let webpki = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
-        Ok(Self { webpki: webpki.map_err(|error| error.to_string())?, given })
+        Ok(Self { webpki: webpki.map_err(|error| error.to_string())?, configured })
     }
 }
 
@@ -94,7 +94,7 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         match self.webpki.verify_server_cert(server, intermediates, name, ocsp_response, now) {
             // webpki reports this error only after it has checked the certificate's validity period.
-            Err(error) if is_authority(&error) && self.given.iter().any(|given| given == server) => {
+            Err(error) if is_authority(&error) && self.configured.iter().any(|configured| configured == server) => {
                 verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
                 Ok(ServerCertVerified::assertion())
             }

@@ -34,15 +34,15 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     all[1].health().failed(BootTime::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
-    assert_eq!(shares(300, |_| picker.in_turn(&all)), fair);
+    assert_eq!(shares(300, |_| picker.pick_next(&all)), fair);
     assert_eq!(shares(300, |_| picker.with_options(&all, &PickOptions::new())), fair);
     for instance in all.iter() {
         instance.health().failed(BootTime::now());
     }
-    assert_eq!(shares(400, |_| picker.in_turn(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
+    assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
     assert_eq!(shares(400, |_| picker.with_options(&all, &PickOptions::new())).into_values().min(), Some(100));
     assert!(
-        picker.in_turn(&[]).is_none() && picker.with_options(&List::default(), &PickOptions::new().key("k")).is_none()
+        picker.pick_next(&[]).is_none() && picker.with_options(&List::default(), &PickOptions::new().key("k")).is_none()
     );
 }
 
@@ -55,7 +55,7 @@ fn a_thread_never_gets_the_same_instance_twice_in_a_row_whatever_others_pick() {
                 scope.spawn(|| {
                     let mut last = None;
                     for _ in 0..2_000 {
-                        let picked = id(picker.in_turn(all));
+                        let picked = id(picker.pick_next(all));
                         assert_ne!(picked, last);
                         last = picked;
                     }
@@ -68,7 +68,7 @@ fn a_thread_never_gets_the_same_instance_twice_in_a_row_whatever_others_pick() {
 #[test]
 fn threads_that_pick_once_share_the_instances_evenly() {
     let (all, picker) = (instances(["1"; 3]), Picker::new());
-    let pick = |_| std::thread::scope(|scope| scope.spawn(|| picker.in_turn(&all)).join().expect("no panic"));
+    let pick = |_| std::thread::scope(|scope| scope.spawn(|| picker.pick_next(&all)).join().expect("no panic"));
     assert_eq!(shares(30, pick).into_values().collect::<Vec<_>>(), [10; 3]);
 }
 
@@ -101,7 +101,7 @@ fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
         let mut shares = vec![[0; 2]; count];
         for _ in 0..10 {
             for (picker, shares) in views.iter().zip(&mut shares) {
-                shares[usize::from(id(picker.in_turn(&all)) == Some("1"))] += 1;
+                shares[usize::from(id(picker.pick_next(&all)) == Some("1"))] += 1;
             }
         }
         assert!(shares.iter().all(|shares| shares.iter().all(|share| (3..=7).contains(share))), "{shares:?}");

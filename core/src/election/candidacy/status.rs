@@ -97,12 +97,12 @@ impl Status {
 
 /// What a consumer has seen.
 #[derive(Debug, Default)]
-struct Seen {
+struct ChangeCursor {
     state: Option<CandidacyState>,
     failures: u64,
 }
 
-impl Seen {
+impl ChangeCursor {
     /// The next change or failure for the consumer, if there is one.
     fn next(&mut self, status: &Status) -> Option<Result<CandidacyState>> {
         if status.failures > self.failures {
@@ -126,12 +126,12 @@ impl Seen {
 #[derive(Debug)]
 pub(super) struct Changes {
     status: watch::Receiver<Status>,
-    seen: Seen,
+    seen: ChangeCursor,
 }
 
 impl Changes {
     pub(super) fn of(status: &watch::Sender<Status>) -> Self {
-        Self { status: status.subscribe(), seen: Seen::default() }
+        Self { status: status.subscribe(), seen: ChangeCursor::default() }
     }
 
     /// Waits for the next change or failure. The first call returns the current state. None after `Resigned` was

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use super::record::{End, Record, time};
-use super::store::{JobStore, Written};
+use super::store::{JobStore, ReplaceOutcome};
 use crate::error::Result;
 use crate::lock::Lock;
 use crate::lock_queue::Owner;
@@ -105,7 +105,7 @@ impl Run {
             let end = result_state.end.get_or_insert(End { duration, failure }).clone();
             let record = Record { end: Some(end), ..self.claim.clone() };
             let mut abandon_on_drop = AbandonOnDrop(Some(self));
-            if let Written::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
+            if let ReplaceOutcome::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
                 // Another run may have started. The release below reports it if the lock was lost.
                 tracing::info!(job = self.store.name, "a job's record changed during its run");
             }

@@ -17,7 +17,7 @@ pub(super) struct JobStore {
 }
 
 /// The record as it is in etcd.
-pub(super) struct Stored {
+pub(super) struct StoredRecord {
     /// None if the job has never run, or was reset.
     pub(super) record: Option<Record>,
     /// The mod revision of the record. 0 if there is none.
@@ -25,11 +25,11 @@ pub(super) struct Stored {
 }
 
 /// The result of replacing the record.
-pub(super) enum Written {
+pub(super) enum ReplaceOutcome {
     /// Our record is stored, with this mod revision.
     At(i64),
     /// Another client has changed the record. Ours was not written.
-    Changed(Stored),
+    Changed(StoredRecord),
 }
 
 impl JobStore {
@@ -38,16 +38,16 @@ impl JobStore {
     }
 
     /// Reads the record with 1 request.
-    pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<Stored> {
+    pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<StoredRecord> {
         let found = self.client.kv_client().clone().named(op).until(deadline).get(self.key.as_str().into()).await?;
         self.parse(op, found)
     }
 
-    pub(super) fn parse(&self, op: &'static str, found: Option<KeyValue>) -> Result<Stored> {
-        let Some(found) = found else { return Ok(Stored { record: None, revision: 0 }) };
+    pub(super) fn parse(&self, op: &'static str, found: Option<KeyValue>) -> Result<StoredRecord> {
+        let Some(found) = found else { return Ok(StoredRecord { record: None, revision: 0 }) };
         let record = serde_json::from_slice(&found.value)
             .map_err(|error| self.unusable(op, &format!("the record cannot be read at column {}", error.column())))?;
-        Ok(Stored { record: Some(record), revision: found.mod_revision })
+        Ok(StoredRecord { record: Some(record), revision: found.mod_revision })
     }
 
     /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
@@ -65,7 +65,7 @@ impl JobStore {
         revision: i64,
         record: &Record,
         deadline: Deadline,
-    ) -> Result<Written> {
+    ) -> Result<ReplaceOutcome> {
         let value =
             serde_json::to_vec(record).map_err(|error| Error::new(ErrorKind::Internal, op).with_source(error))?;
         let txn = Txn::new()
@@ -88,16 +88,16 @@ impl JobStore {
             result => result,
         }?;
         if result.succeeded {
-            return Ok(Written::At(result.revision));
+            return Ok(ReplaceOutcome::At(result.revision));
         }
         match result.results.into_iter().flat_map(OpResult::into_kvs).next() {
-            Some(found) if found.value == value => Ok(Written::At(found.mod_revision)),
+            Some(found) if found.value == value => Ok(ReplaceOutcome::At(found.mod_revision)),
             // The record is unchanged, so it was the guard that failed.
             found if found.as_ref().map_or(0, |found| found.mod_revision) == revision => {
                 owner.found_gone();
                 Err(owner.lost(op))
             }
-            found => self.parse(op, found).map(Written::Changed),
+            found => self.parse(op, found).map(ReplaceOutcome::Changed),
         }
     }
 

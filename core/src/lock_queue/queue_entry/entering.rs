@@ -1,6 +1,9 @@
 //! Enters a queue: puts the contender's key once, also if responses are lost.
+//!
+//! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
+//! (see [`crate::session`]).
 
-use super::{Entered, QueueEntry};
+use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
 use crate::lease_client::UNKNOWN;
@@ -15,7 +18,7 @@ const MAX_LOST_RESPONSES: u32 = 4;
 
 impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
-    pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<Entered> {
+    pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
         let tasks = self.contenders.tasks.clone();
         let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
         let (_slot, deadline) = kv_client.slot(tasks.entering()).await.map_err(|error| error.with_key(request.key))?;
@@ -28,7 +31,7 @@ impl QueueEntry {
             if !session.lease().is_held() {
                 return Err(session.lost(request.op, request.key));
             }
-            let txn = self.entering(session, fence, request);
+            let txn = self.enter_txn(session, fence, request);
             let before = std::mem::replace(&mut self.presence, Presence::Unknown);
             let result = match attempt.commit(txn, CallKind::Write).await {
                 Ok(result) => result,
@@ -50,7 +53,7 @@ impl QueueEntry {
                         Ok(None) => self.presence = before,
                         Ok(Some(mine)) => {
                             self.presence = Presence::At(mine.create_revision);
-                            return Ok(Entered { revision: mine.create_revision, before: None });
+                            return Ok(EnterResult { revision: mine.create_revision, before: None });
                         }
                         // Dropping the entry withdraws the key.
                         Err(why) => tracing::debug!(%why, key = self.key, "it is unknown whether the key exists"),
@@ -75,11 +78,11 @@ impl QueueEntry {
             }
             let mut results = result.results.into_iter().map(OpResult::into_kvs);
             let entered = if result.succeeded {
-                Entered { revision: result.revision, before: Some(results.flatten().collect()) }
+                EnterResult { revision: result.revision, before: Some(results.flatten().collect()) }
             } else {
                 let mut next = || results.next().unwrap_or_default();
-                match self.why_refused(fence, next().pop(), next().pop(), request)? {
-                    Some(revision) => Entered { revision, before: None },
+                match self.handle_failed_compare(fence, next().pop(), next().pop(), request)? {
+                    Some(revision) => EnterResult { revision, before: None },
                     None => continue,
                 }
             };
@@ -90,7 +93,7 @@ impl QueueEntry {
 
     /// The transaction that puts our key and reads its predecessors. It succeeds only if the session's record has the
     /// mod revision `fence` and our key is absent.
-    fn entering(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
+    fn enter_txn(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
         // These reads must come before the put, otherwise they would return our own key.
         let reading = request.mode.reads(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
         reading
@@ -104,7 +107,7 @@ impl QueueEntry {
 
     /// Handles a transaction whose conditions did not hold. If our key already exists, returns its create revision. If
     /// the fence or the name has changed, returns None: try again.
-    fn why_refused(
+    fn handle_failed_compare(
         &mut self,
         fence: i64,
         mine: Option<KeyValue>,

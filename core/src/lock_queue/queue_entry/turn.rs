@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 
-use super::{Entered, QueueEntry};
+use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient, Op, OpResult, Range, Txn, TxnResult};
 use crate::lock_queue::AcquireRequest;
@@ -26,9 +26,9 @@ struct QueueRead {
 
 impl QueueEntry {
     /// Waits until this contender holds the lock or leads.
-    pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: Entered) -> Result<()> {
+    pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: EnterResult) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
-        let Entered { revision: mine, mut before } = entered;
+        let EnterResult { revision: mine, mut before } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         let mut place = None;
         let mut someone_left = false;
@@ -39,7 +39,7 @@ impl QueueEntry {
                 Ok((blockers, seen)) => {
                     backoff.reset();
                     let gone = watches.wait(blockers, seen);
-                    let reporting = self.report_place(&kv_client, request, mine, &mut place);
+                    let reporting = self.report_position(&kv_client, request, mine, &mut place);
                     let gone = async {
                         tokio::select! { biased; () = gone => {}, never = reporting => match never {} }
                     };
@@ -60,14 +60,14 @@ impl QueueEntry {
 
     /// Reports the position in the queue, if the caller requested it. The keys are counted once, at the revision at
     /// which we entered, or at the current one if that revision was compacted.
-    async fn report_place(
+    async fn report_position(
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
         mine: i64,
         place: &mut Option<u64>,
     ) -> Infallible {
-        let Some(places) = request.places else { return std::future::pending().await };
+        let Some(on_position) = request.on_position else { return std::future::pending().await };
         let (mut at, mut backoff) = (mine, Backoff::new(MIN_PAUSE, MAX_PAUSE));
         while place.is_none() {
             match count_before(kv_client, &self.queue, at).await {
@@ -82,7 +82,7 @@ impl QueueEntry {
                 }
             }
         }
-        place.iter().for_each(|place| places(*place));
+        place.iter().for_each(|place| on_position(*place));
         std::future::pending().await
     }
 
@@ -106,7 +106,7 @@ impl QueueEntry {
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
-        entered: Entered,
+        entered: EnterResult,
     ) -> Result<bool> {
         let before = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
         before.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.or_key(request.key))
@@ -142,11 +142,11 @@ impl QueueEntry {
         mine: i64,
         someone_left: bool,
     ) -> Result<(Vec<KeyValue>, i64)> {
-        let mut wants = request.mode.reads(&self.queue, mine.saturating_sub(1));
-        wants.insert(0, Range::key(self.key.as_str()).keys_only());
+        let mut ranges = request.mode.reads(&self.queue, mine.saturating_sub(1));
+        ranges.insert(0, Range::key(self.key.as_str()).keys_only());
         if someone_left {
-            let read = wants.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
-            match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.seen_in(result, mine))
+            let read = ranges.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
+            match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.parse_queue_read(result, mine))
             {
                 Ok(QueueRead { exists: true, before, revision })
                     if are_predecessors(&self.queue, &before, mine)
@@ -158,8 +158,8 @@ impl QueueEntry {
                 Err(error) => tracing::debug!(%error, key = self.key, "one member did not confirm the turn"),
             }
         }
-        let read = wants.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
-        let QueueRead { exists, before, revision } = self.seen_in(kv_client.commit(read, CallKind::Read).await?, mine);
+        let read = ranges.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
+        let QueueRead { exists, before, revision } = self.parse_queue_read(kv_client.commit(read, CallKind::Read).await?, mine);
         if !exists {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));
@@ -168,7 +168,7 @@ impl QueueEntry {
     }
 
     /// Interprets the response to `read_queue`'s transaction. `mine` is the create revision of our key.
-    fn seen_in(&self, result: TxnResult, mine: i64) -> QueueRead {
+    fn parse_queue_read(&self, result: TxnResult, mine: i64) -> QueueRead {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
         let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
         QueueRead { exists, before: results.flatten().collect(), revision: result.revision }

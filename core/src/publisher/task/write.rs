@@ -64,7 +64,7 @@ impl Task {
             let timeout = self.shared.kv_client.request_timeout();
             let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_TIMEOUT) };
             let kv_client = self.kv_client(timeout);
-            let txn = self.writing(&value, lease.id());
+            let txn = self.write_txn(&value, lease.id());
             let written = kv_client.commit_observed(txn, CallKind::Write, &self.shared.was_sent).await;
             let revision = match written {
                 Ok(result) => {
@@ -105,7 +105,7 @@ impl Task {
     }
 
     /// The transaction that writes the value, unless another client has written the key since it was last seen.
-    fn writing(&self, value: &[u8], lease: i64) -> Txn {
+    fn write_txn(&self, value: &[u8], lease: i64) -> Txn {
         let key = &*self.shared.key;
         let put = Txn::new().then(Op::put_under(key, value, lease));
         match self.ownership.precondition() {
@@ -140,9 +140,9 @@ impl Task {
     /// Logs whose instance the first write of a registration replaces.
     fn warn_of_replaced(&self, found: Option<&KeyValue>) {
         if let Some(found) = found.filter(|found| !self.ownership.was_stored() && !self.ownership.is_ours(found)) {
-            let subject = self.shared.subject;
-            let (key, address) = (self.shared.printable_key(), address_of(subject, &found.value));
-            let what = subject.choose(
+            let key_kind = self.shared.key_kind;
+            let (key, address) = (self.shared.printable_key(), address_of(key_kind, &found.value));
+            let what = key_kind.choose(
                 "this registration replaces an instance that had the same id",
                 "a published key replaces one that existed",
             );

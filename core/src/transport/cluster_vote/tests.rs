@@ -30,7 +30,7 @@ fn keep_reporting(vote: &mut ClusterVote, address: u32, id: u64) {
 }
 
 #[test]
-fn a_stray_member_that_answers_first_is_outvoted() {
+fn a_member_of_another_cluster_that_answers_first_is_outvoted() {
     let mut vote = vote(3);
     vote.answered(0, OTHER, at(0));
     assert_eq!(vote.count(at(0)), Outcome::Wait(at(500)));
@@ -105,11 +105,11 @@ fn one_address_that_reaches_both_clusters_in_turn_stays_with_ours() {
 
 proptest! {
     #[test]
-    fn one_stray_member_of_three_never_takes_over(events in prop::collection::vec((0u32..3, any::<bool>()), 1..60)) {
+    fn one_foreign_member_of_three_never_takes_over(events in prop::collection::vec((0u32..3, any::<bool>()), 1..60)) {
         let mut vote = decided(3, 3);
-        for (second, (address, responses)) in (1..).zip(events) {
+        for (second, (address, is_answering)) in (1..).zip(events) {
             let now = at(second * 1000);
-            match responses {
+            match is_answering {
                 true => vote.answered(address, if address == 0 { OTHER } else { OURS }, now),
                 false => vote.failed(address, now),
             }

@@ -18,7 +18,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 use tower::BoxError;
 
-use super::dialer::{Dialled, Http2, dial};
+use super::dialer::{DialResult, Http2, dial};
 use super::failure::{self, ConnectError};
 use super::grpc;
 use super::liveness::Liveness;
@@ -40,7 +40,7 @@ pub(in crate::transport) type Admission =
 struct Inner {
     target: Arc<Target>,
     admission: Option<Admission>,
-    dialled: Mutex<Option<watch::Receiver<Dialled>>>,
+    dialled: Mutex<Option<watch::Receiver<DialResult>>>,
 }
 
 impl Connection {
@@ -163,7 +163,7 @@ impl Connection {
 
     /// The current connection, or the attempt to establish one. Dials again if there is none or the last attempt
     /// failed.
-    fn dialled(&self) -> watch::Receiver<Dialled> {
+    fn dialled(&self) -> watch::Receiver<DialResult> {
         let mut present = locked(&self.0.dialled);
         match &*present {
             Some(dialled) if !has_failed(dialled) => dialled.clone(),
@@ -173,7 +173,7 @@ impl Connection {
 
     /// Starts to connect. The admission check runs in its own task, so that a caller that stops waiting does not end it
     /// for the others.
-    fn dial(&self) -> watch::Receiver<Dialled> {
+    fn dial(&self) -> watch::Receiver<DialResult> {
         let Some(admission) = self.0.admission.clone() else { return dial(&self.0.target) };
         let (admitted_tx, admitted) = watch::channel(None);
         let candidate = Connection::new(&self.0.target);
@@ -191,7 +191,7 @@ impl Connection {
     }
 
     /// Discards a broken connection, unless it was replaced already. The next request then dials again.
-    fn forget(&self, dialled: &watch::Receiver<Dialled>) {
+    fn forget(&self, dialled: &watch::Receiver<DialResult>) {
         let mut present = locked(&self.0.dialled);
         if present.as_ref().is_some_and(|present| present.same_channel(dialled)) {
             *present = None;
@@ -200,7 +200,7 @@ impl Connection {
 }
 
 /// Whether dialling failed, or the task that dialled ended without a result.
-fn has_failed(dialled: &watch::Receiver<Dialled>) -> bool {
+fn has_failed(dialled: &watch::Receiver<DialResult>) -> bool {
     match &*dialled.borrow() {
         None => dialled.has_changed().is_err(),
         Some(outcome) => outcome.is_err(),

@@ -32,7 +32,7 @@ const RESET_STREAM_DURATION: Duration = Duration::from_secs(10);
 /// 1 s) are too low for a client with short timeouts. Without a limit, a broken server could exhaust the memory.
 const MAX_ERRORS: usize = 100_000;
 /// The result of dialling; None while dialling is in progress.
-pub(super) type Dialled = Option<Result<Http2, ConnectError>>;
+pub(super) type DialResult = Option<Result<Http2, ConnectError>>;
 
 /// An established connection.
 #[derive(Clone)]
@@ -46,7 +46,7 @@ type RunningConnection = client::Connection<DelayedPingAck<Stream>, Bytes>;
 /// Dials, and then runs the connection until its last handle is dropped or it breaks.
 ///
 /// Runs in its own task, so that a caller that stops waiting does not end the attempt for the others.
-pub(super) fn dial(target: &Arc<Target>) -> watch::Receiver<Dialled> {
+pub(super) fn dial(target: &Arc<Target>) -> watch::Receiver<DialResult> {
     let (dialled_tx, dialled) = watch::channel(None);
     let target = Arc::clone(target);
     target.runtime().clone().spawn(async move {
@@ -83,7 +83,7 @@ async fn run(
     target: &Arc<Target>,
     requests: SendRequest<Bytes>,
     mut connection: RunningConnection,
-    dialled_tx: watch::Sender<Dialled>,
+    dialled_tx: watch::Sender<DialResult>,
 ) {
     let liveness = Liveness::new();
     let requests = Arc::new(requests);

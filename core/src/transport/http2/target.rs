@@ -26,12 +26,12 @@ const USER_AGENT: HeaderValue = HeaderValue::from_static(concat!("gocore-etcd/",
 /// The settings that all connections of a client have in common.
 #[derive(Clone)]
 pub(in crate::transport) struct ConnectionSettings {
-    common: Common,
+    common: CommonSettings,
     tls: Option<TlsMaterial>,
 }
 
 #[derive(Clone)]
-struct Common {
+struct CommonSettings {
     /// Where connection tasks run. Requests may come from any other runtime.
     runtime: Handle,
     connect_timeout: Duration,
@@ -51,7 +51,7 @@ pub(in crate::transport) enum Location {
 
 /// One address, ready to be dialled. TLS and the requests use the host as it was configured, whatever the location.
 pub(in crate::transport) struct Target {
-    common: Common,
+    common: CommonSettings,
     uri: Uri,
     scheme: Scheme,
     authority: Authority,
@@ -73,7 +73,7 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Duplex for S {}
 impl ConnectionSettings {
     /// Connection tasks run on the runtime in which this is called.
     pub(in crate::transport) fn new(config: &ClientConfig, tls: Option<TlsMaterial>) -> Self {
-        let common = Common {
+        let common = CommonSettings {
             runtime: Handle::current(),
             connect_timeout: config.dial_timeout.min(MAX_CONNECT_TIMEOUT),
             ping_interval: config.ping_interval,

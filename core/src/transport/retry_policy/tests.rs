@@ -78,7 +78,6 @@ fn pauses_grow_and_stay_short() {
     }
 }
 
-/// What happens to the newest attempt.
 #[test]
 fn a_repeatable_write_whose_attempt_was_dropped_may_have_been_applied() {
     let mut policy = policy_with_one_attempt(CallKind::Repeatable);
@@ -86,6 +85,7 @@ fn a_repeatable_write_whose_attempt_was_dropped_may_have_been_applied() {
     assert!(policy.maybe_applied(0));
 }
 
+/// What happens to the newest attempt.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Fails(SendOutcome, RetryAction),

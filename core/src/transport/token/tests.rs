@@ -8,14 +8,14 @@ use std::time::Duration;
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
-use super::{Granted, Refusal, Tokens};
+use super::{AuthOutcome, Refusal, Tokens};
 use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind};
 use crate::tasks::Tasks;
 use crate::time::{BootTime, Deadline};
 
 fn tokens() -> (Arc<Tokens>, Tasks) {
-    let password = Password::Given(Zeroizing::new("secret".to_string()));
+    let password = Password::Literal(Zeroizing::new("secret".to_string()));
     (Tokens::new(Some(Credentials { name: "app".to_string(), password })), Tasks::new())
 }
 
@@ -34,7 +34,7 @@ async fn many_refused_requests_cause_one_authentication() {
                 let asked = Arc::clone(&asked);
                 async move {
                     tokio::time::sleep(Duration::from_millis(5)).await;
-                    Ok(Granted::Token(format!("token-{}", asked.fetch_add(1, Ordering::Relaxed))))
+                    Ok(AuthOutcome::Token(format!("token-{}", asked.fetch_add(1, Ordering::Relaxed))))
                 }
             };
             tokens.renew("test", seen, soon(), &tasks, grant).await
@@ -57,8 +57,8 @@ async fn refused_credentials_are_not_retried_at_once_unless_the_password_changes
     let again =
         tokens.renew("second", seen, soon(), &tasks, |_| async { unreachable!("not asked") }).await.unwrap_err();
     assert_eq!((again.kind(), again.op()), (ErrorKind::Unauthenticated, "second"));
-    tokens.set_password(Password::Given(Zeroizing::new("another".to_string())));
-    tokens.renew("third", seen, soon(), &tasks, |_| async { Ok(Granted::Token("t".to_string())) }).await.unwrap();
+    tokens.set_password(Password::Literal(Zeroizing::new("another".to_string())));
+    tokens.renew("third", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("t".to_string())) }).await.unwrap();
 }
 
 #[test]
@@ -80,7 +80,7 @@ async fn the_renewal_continues_when_its_callers_time_out() {
     let slow = |_| {
         asked.fetch_add(1, Ordering::Relaxed);
         let mut granted = granted.clone();
-        async move { Ok(granted.wait_for(|granted| *granted).await.map(|_| Granted::Token("t".to_string())).unwrap()) }
+        async move { Ok(granted.wait_for(|granted| *granted).await.map(|_| AuthOutcome::Token("t".to_string())).unwrap()) }
     };
     let late = Deadline::after(Duration::from_millis(5));
     let error = tokens.renew("test", seen, late, &tasks, slow).await.unwrap_err();
@@ -99,7 +99,7 @@ async fn a_renewal_that_panics_is_an_error_and_the_next_one_works() {
     let panics = |_| async { panic!("on purpose") };
     let error = tokens.renew("test", seen, soon(), &tasks, panics).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
-    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(Granted::Token("t".to_string())) }).await.unwrap();
+    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("t".to_string())) }).await.unwrap();
 }
 
 #[tokio::test]
@@ -109,7 +109,7 @@ async fn closing_cancels_a_renewal_and_only_cleanup_starts_another() {
     let renewal = tokens.renew("test", seen, soon(), &tasks, |_| std::future::pending());
     tokio::time::timeout(Duration::from_millis(5), renewal).await.unwrap_err();
     tasks.shut_down(Duration::from_secs(5));
-    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(Granted::Token("t".to_string())) }).await.unwrap();
+    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("t".to_string())) }).await.unwrap();
     tasks.ended().await;
     assert!(tasks.released_everything());
     let seen = tokens.current().version;
@@ -122,7 +122,7 @@ async fn closing_cancels_a_renewal_and_only_cleanup_starts_another() {
 async fn a_server_without_authentication_leaves_no_token() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
-    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(Granted::NotEnabled) }).await.unwrap();
+    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::NotEnabled) }).await.unwrap();
     assert!(tokens.current().header.is_none());
     assert_ne!(tokens.current().version, seen);
 }
@@ -131,6 +131,6 @@ async fn a_server_without_authentication_leaves_no_token() {
 async fn a_token_is_never_shown() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
-    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(Granted::Token("hush".to_string())) }).await.unwrap();
+    tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("hush".to_string())) }).await.unwrap();
     assert!(!format!("{:?}", tokens.current().header).contains("hush"));
 }

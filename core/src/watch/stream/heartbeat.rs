@@ -55,7 +55,7 @@ pub(super) struct Heartbeat {
     /// The time of the last activity.
     last_activity: BootTime,
     /// The check that awaits a response, and when it was sent.
-    asked: Option<(CheckKind, BootTime)>,
+    pending_check: Option<(CheckKind, BootTime)>,
     /// When to call [`Heartbeat::tick`].
     due: BootTime,
     /// The highest start revision of a watch on this stream, and the highest revision that its server has reported.
@@ -67,7 +67,7 @@ pub(super) struct Heartbeat {
 
 impl Heartbeat {
     pub(super) fn new(now: BootTime) -> Self {
-        Self { last_activity: now, asked: None, due: now.plus(INTERVAL), highest_start: 0, revision: 0, refusals: 0 }
+        Self { last_activity: now, pending_check: None, due: now.plus(INTERVAL), highest_start: 0, revision: 0, refusals: 0 }
     }
 
     pub(super) fn last_activity(&self) -> BootTime {
@@ -89,7 +89,7 @@ impl Heartbeat {
     }
 
     pub(super) fn record_activity(&mut self, at: BootTime) {
-        (self.last_activity, self.asked) = (at, None);
+        (self.last_activity, self.pending_check) = (at, None);
     }
 
     /// Records a response. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd
@@ -104,10 +104,10 @@ impl Heartbeat {
 
     pub(super) fn tick(&mut self, server: Server, now: BootTime) -> Action {
         let was_suspended = now > self.due.plus(MAX_TIMER_DELAY);
-        if let Some((check_kind, asked_at)) = self.asked {
+        if let Some((check_kind, sent_at)) = self.pending_check {
             self.due = now.plus(TIMEOUT);
             // If this process did not run, the check may have been sent late, or the response may be waiting.
-            return if was_suspended { Action::Wait } else { Action::Unanswered(check_kind, asked_at) };
+            return if was_suspended { Action::Wait } else { Action::Unanswered(check_kind, sent_at) };
         }
         let (interval, timeout) = if server.is_etcd { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };
         if now < self.last_activity.plus(interval) {
@@ -121,7 +121,7 @@ impl Heartbeat {
             Server { .. } => CheckKind::EmptyWatch,
         };
         self.refusals += u32::from(check_kind == CheckKind::EmptyWatch);
-        (self.asked, self.due) = (Some((check_kind, now)), now.plus(timeout));
+        (self.pending_check, self.due) = (Some((check_kind, now)), now.plus(timeout));
         Action::Check(check_kind)
     }
 }

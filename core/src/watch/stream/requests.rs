@@ -35,9 +35,9 @@ impl Requests {
 
     /// When the next creation is overdue.
     pub(super) fn overdue(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
-        while let Some((limit, id)) = self.unanswered.front() {
+        while let Some((deadline, id)) = self.unanswered.front() {
             match watches.get(id).map(Subscription::is_answered) {
-                Some(false) => return self.not_before.filter(|at| (*at).min(*limit) == *limit).unwrap_or(*limit),
+                Some(false) => return self.not_before.filter(|at| (*at).min(*deadline) == *deadline).unwrap_or(*deadline),
                 Some(true) => self.not_before = Some(Deadline::after(OPEN_TIMEOUT)),
                 None => {}
             }

@@ -5,7 +5,7 @@ fn leading(token: i64) -> Status {
 }
 
 /// The next state for a consumer.
-fn state(seen: &mut Seen, status: &Status) -> Option<CandidacyState> {
+fn state(seen: &mut ChangeCursor, status: &Status) -> Option<CandidacyState> {
     seen.next(status).map(|change| change.expect("a state"))
 }
 
@@ -15,7 +15,7 @@ fn failure(kind: ErrorKind) -> Error {
 
 #[test]
 fn the_current_state_is_reported_first_and_then_only_changes() {
-    let mut consumer = Seen::default();
+    let mut consumer = ChangeCursor::default();
     let mut status = Status::new();
     assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
     assert_eq!(state(&mut consumer, &status), None);
@@ -30,7 +30,7 @@ fn the_current_state_is_reported_first_and_then_only_changes() {
 
 #[test]
 fn a_slow_consumer_sees_a_state_without_leadership_between_two_leaderships() {
-    let mut consumer = Seen::default();
+    let mut consumer = ChangeCursor::default();
     assert_eq!(state(&mut consumer, &leading(5)), Some(CandidacyState::Leading { token: 5 }));
     assert_eq!(state(&mut consumer, &leading(9)), Some(CandidacyState::Lost));
     assert_eq!(state(&mut consumer, &leading(9)), Some(CandidacyState::Leading { token: 9 }));
@@ -48,12 +48,12 @@ fn a_loss_is_reported_only_after_entering_the_queue() {
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Lost));
     assert_eq!(status.state(), CandidacyState::Lost, "before its position in the queue was known");
-    assert!(state(&mut Seen::default(), &status).is_some(), "and that is not reported as a failure");
+    assert!(state(&mut ChangeCursor::default(), &status).is_some(), "and that is not reported as a failure");
 }
 
 #[test]
 fn a_permanent_failure_is_reported_once_until_it_changes() {
-    let mut consumer = Seen::default();
+    let mut consumer = ChangeCursor::default();
     let mut status = Status::new();
     status.failed(failure(ErrorKind::PermissionDenied));
     status.failed(failure(ErrorKind::PermissionDenied));

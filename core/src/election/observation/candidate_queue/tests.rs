@@ -141,23 +141,23 @@ proptest! {
         let mut led = vec![None];
         let mut shown = vec![candidates.update(store.snapshot()).expect("the present state")];
         // The newest change of each key, while the consumer does not read.
-        let mut asleep: Vec<Change> = Vec::new();
+        let mut unread: Vec<Change> = Vec::new();
         for (name, is_delete, pace) in turns {
             let change = store.turn(name, is_delete);
             if led.last() != Some(&store.leader()) {
                 led.push(store.leader());
             }
-            asleep.retain(|older| older.key() != change.key());
-            asleep.push(change);
+            unread.retain(|older| older.key() != change.key());
+            unread.push(change);
             match pace {
                 0..3 => {}
                 3 => {
-                    asleep.clear();
+                    unread.clear();
                     shown.extend(candidates.update(store.snapshot()));
                 }
                 _ => {
-                    let last = asleep.len() - 1;
-                    for (n, change) in asleep.drain(..).enumerate() {
+                    let last = unread.len() - 1;
+                    for (n, change) in unread.drain(..).enumerate() {
                         let (revision, settled) = (change.revision(), n == last);
                         let update = Update::Events { revision, changes: vec![change], coalesced: last > 0, settled };
                         shown.extend(candidates.update(update));

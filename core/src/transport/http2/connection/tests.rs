@@ -28,7 +28,7 @@ async fn a_head_and_its_message_are_written_at_once_and_the_message_ends_the_req
             let head = peer.next(HEADERS).await;
             let message = peer.frame().await.unwrap();
             assert_eq!((head.stream, message.kind, &*message.bytes), (stream, DATA, &b"put"[..]));
-            assert!(message.came_along, "one write for both");
+            assert!(message.is_in_same_read, "one write for both");
             assert_eq!(message.flags & END_STREAM, END_STREAM, "no frame of its own for the end");
             peer.respond(stream).await;
         }
@@ -242,7 +242,7 @@ async fn a_ping_that_comes_with_a_response_is_acknowledged_with_the_next_request
             assert_eq!((ack.flags, ack.bytes), (ACK, vec![7; 8]));
             if stream == 1 {
                 let request = peer.frame().await.unwrap();
-                assert_eq!((request.kind, request.came_along), (HEADERS, true));
+                assert_eq!((request.kind, request.is_in_same_read), (HEADERS, true));
                 peer.next(DATA).await;
             }
         }

@@ -113,7 +113,7 @@ async fn a_request_that_receives_data_causes_no_ping() {
 #[tokio::test(start_paused = true)]
 async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_response() {
     let mut connection = TestConnection::new().await;
-    let _beat = Arc::clone(&connection.liveness).begin_request();
+    let _in_flight = Arc::clone(&connection.liveness).begin_request();
     let mut ping = connection.ping().await;
     for _ in 0..5 {
         // Deliberately not a whole number of milliseconds.
@@ -157,7 +157,7 @@ async fn a_series_of_cancelled_requests_still_detects_a_dead_connection() {
     let connection = TestConnection::new().await;
     let asking = async {
         loop {
-            let _beat = Arc::clone(&connection.liveness).begin_request();
+            let _in_flight = Arc::clone(&connection.liveness).begin_request();
             sleep(TIMEOUT / 2).await;
         }
     };
@@ -170,7 +170,7 @@ async fn a_series_of_cancelled_requests_still_detects_a_dead_connection() {
 #[tokio::test(start_paused = true)]
 async fn a_process_that_was_stopped_waits_for_the_response_once_more() {
     let mut connection = TestConnection::new().await;
-    let _beat = Arc::clone(&connection.liveness).begin_request();
+    let _in_flight = Arc::clone(&connection.liveness).begin_request();
     let ping = connection.ping().await;
     advance(TIMEOUT + 2 * MAX_TIMER_DELAY).await;
     tokio::task::yield_now().await;

@@ -33,20 +33,20 @@ pub(in crate::transport) struct Frame {
     pub(in crate::transport) stream: u32,
     pub(in crate::transport) bytes: Vec<u8>,
     /// Whether it arrived in the same read as the frame before it.
-    pub(in crate::transport) came_along: bool,
+    pub(in crate::transport) is_in_same_read: bool,
 }
 
 /// The other side of one connection.
 pub(in crate::transport) struct Peer {
     pub(in crate::transport) io: TcpStream,
     read: Vec<u8>,
-    has_greeted: bool,
+    has_read_preface: bool,
 }
 
 impl Peer {
     pub(in crate::transport) async fn accept(listener: &TcpListener) -> Self {
         let (io, _) = timeout(LONG, listener.accept()).await.unwrap().unwrap();
-        let mut peer = Self { io, read: Vec::with_capacity(1 << 20), has_greeted: false };
+        let mut peer = Self { io, read: Vec::with_capacity(1 << 20), has_read_preface: false };
         peer.send(SETTINGS, 0, 0, &[]).await;
         peer
     }
@@ -62,13 +62,13 @@ impl Peer {
 
     /// The next frame; None at the end of the connection.
     pub(in crate::transport) async fn frame(&mut self) -> Option<Frame> {
-        let mut came_along = true;
+        let mut is_in_same_read = true;
         loop {
-            if !self.has_greeted && self.read.len() >= 24 {
+            if !self.has_read_preface && self.read.len() >= 24 {
                 self.read.drain(..24);
-                self.has_greeted = true;
+                self.has_read_preface = true;
             }
-            if self.has_greeted && self.read.len() >= 9 {
+            if self.has_read_preface && self.read.len() >= 9 {
                 let length = u32::from_be_bytes([0, self.read[0], self.read[1], self.read[2]]) as usize;
                 if self.read.len() >= 9 + length {
                     let bytes: Vec<u8> = self.read.drain(..9 + length).collect();
@@ -78,11 +78,11 @@ impl Peer {
                         flags: bytes[4],
                         stream,
                         bytes: bytes[9..].to_vec(),
-                        came_along,
+                        is_in_same_read,
                     });
                 }
             }
-            came_along = false;
+            is_in_same_read = false;
             let read = timeout(LONG, self.io.read_buf(&mut self.read)).await.expect("a frame or the end");
             if matches!(read, Ok(0) | Err(_)) {
                 return None;

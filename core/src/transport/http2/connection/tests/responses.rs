@@ -1,4 +1,4 @@
-//! What `unary` returns for responses that follow the gRPC protocol, and for those that do not.
+//! What `unframed` returns for responses that follow the gRPC protocol, and for those that do not.
 
 use std::cell::Cell;
 
