@@ -230,8 +230,8 @@ if not TYPE_CHECKING:  # a type checker would accept every name
         if name == "__version__":
             found = import_module("._native", __name__).VERSION
         elif name in __all__:
-            place = next((place for place, names in _MODULES.items() if name in names.split()), "_errors")
-            found = getattr(import_module(f".{place}", __name__), name)
+            module = next((module for module, names in _MODULES.items() if name in names.split()), "_errors")
+            found = getattr(import_module(f".{module}", __name__), name)
         else:
             try:
                 return import_module(f".{name}", __name__)

@@ -76,17 +76,17 @@ def endpoint_list(endpoints: str | Iterable[str]) -> list[str]:
         return [endpoints]
     if isinstance(endpoints, bytes | bytearray | Mapping) or not isinstance(endpoints, Iterable):
         raise _wrong_type("endpoints", "str or several of them", endpoints)
-    return [checked(f"endpoints[{index}]", each, str, "str") for index, each in enumerate(endpoints)]
+    return [check_type(f"endpoints[{index}]", each, str, "str") for index, each in enumerate(endpoints)]
 
 
 def labels(given: Mapping[str, str] | None) -> dict[str, str]:
     """Return a copy of the constant labels of the metrics."""
     name, expected = "metric_labels", "a mapping of str to str"
-    items = (checked(name, given, Mapping | None, expected) or {}).items()
-    return {checked(name, key, str, expected): checked(name, value, str, expected) for key, value in items}
+    items = (check_type(name, given, Mapping | None, expected) or {}).items()
+    return {check_type(name, key, str, expected): check_type(name, value, str, expected) for key, value in items}
 
 
-def checked(argument: str, value: T, kind: type | UnionType, expected: str) -> T:
+def check_type(argument: str, value: T, kind: type | UnionType, expected: str) -> T:
     """Return a setting after checking its type. Errors never contain the value, which may be a secret."""
     if not isinstance(value, kind):
         raise _wrong_type(argument, expected, value)
@@ -102,8 +102,8 @@ def _wrong_type(argument: str, expected: str, value: object) -> TypeError:
 def optional_path(argument: str, path: str | os.PathLike[str] | None) -> str | None:
     """Return an optional path as a string."""
     expected = "str or os.PathLike[str]"
-    checked(argument, path, str | os.PathLike | None, expected)
-    return None if path is None else checked(argument, os.fspath(path), str, expected)
+    check_type(argument, path, str | os.PathLike | None, expected)
+    return None if path is None else check_type(argument, os.fspath(path), str, expected)
 
 
 def timeout_ns(argument: str, timeout: Timeout, *, longest: int) -> int:
@@ -124,8 +124,8 @@ def tls_settings(tls: TlsConfig | None) -> _Tls | None:
     """Return the TLS settings with file paths as strings."""
     if tls is None:
         return None
-    checked("tls", tls, TlsConfig, "a TlsConfig")
-    name = checked("tls.server_name", tls.server_name, str | None, "str")
+    check_type("tls", tls, TlsConfig, "a TlsConfig")
+    name = check_type("tls.server_name", tls.server_name, str | None, "str")
     return _Tls(_pem("tls.ca", tls.ca), _pem("tls.cert", tls.cert), _pem("tls.key", tls.key), name)
 
 

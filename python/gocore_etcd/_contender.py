@@ -20,7 +20,7 @@ class Contender:
     limit: int | None
     """The limit that it has asked for, if that is above 1."""
     identity: str
-    """What a candidate campaigns with. Empty for locks."""
+    """The identity that a candidate campaigns with. Empty for locks."""
     token: int
     """The fencing token that it has, or will have once it holds."""
     lease: int

@@ -84,5 +84,5 @@ def read_leader(answer: tuple[Any, ...] | None) -> Leader | None:
 
 def read_state(state: tuple[Any, ...]) -> CandidacyState:
     """Convert the native state of a candidacy."""
-    name, *facts = state
-    return _STATES[name](*facts)
+    name, *fields = state
+    return _STATES[name](*fields)

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._internal.shared.arguments import string, texts
+from ._internal.shared.arguments import string, string_map
 from ._native import descriptor_validate
 
 
@@ -42,7 +42,7 @@ class Descriptor:
         op = "descriptor.validate"
         for argument in ("name", "id", "address"):
             string(op, argument, getattr(self, argument))
-        texts(op, "metadata", self.metadata)
+        string_map(op, "metadata", self.metadata)
         descriptor_validate(self)
 
 

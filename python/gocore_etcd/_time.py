@@ -73,7 +73,7 @@ def from_unix_millis(millis: int) -> datetime:
     return EPOCH + timedelta(milliseconds=millis)
 
 
-def limit(op: str, timeout: Timeout) -> int | None:
+def wait_timeout_ns(op: str, timeout: Timeout) -> int | None:
     """Convert a timeout for the native module: nanoseconds, None for no timeout, -1 for the default."""
     if timeout is DEFAULT:
         return DEFAULT_TIMEOUT
@@ -83,13 +83,13 @@ def limit(op: str, timeout: Timeout) -> int | None:
 
 
 def request_timeout_ns(op: str, timeout: Timeout) -> int | None:
-    """Convert the timeout of a request, as :func:`limit`. But 0, a single attempt, selects the default."""
+    """Convert the timeout of a request, as :func:`wait_timeout_ns`. But 0, a single attempt, selects the default."""
     if timeout is DEFAULT:
         return DEFAULT_TIMEOUT
-    return limit(op, timeout) or (None if timeout is None else DEFAULT_TIMEOUT)
+    return wait_timeout_ns(op, timeout) or (None if timeout is None else DEFAULT_TIMEOUT)
 
 
-class Remaining:
+class RemainingTimeout:
     """The remaining timeout for several calls of one method. Each call asks for it when it starts."""
 
     def __init__(self, nanos: int | None) -> None:

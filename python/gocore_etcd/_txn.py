@@ -77,7 +77,7 @@ def revision_number(op: str, argument: str, revision: int) -> int:
     return revision
 
 
-def _several(argument: str, values: Sequence[T], kind: type[T]) -> tuple[T, ...]:
+def _checked_tuple(argument: str, values: Sequence[T], kind: type[T]) -> tuple[T, ...]:
     if not isinstance(values, Iterable):
         raise TypeError(f"{argument} must be a sequence of {kind.__name__}, not {type(values).__name__}")
     given = tuple(values)
@@ -267,9 +267,9 @@ class Op:
         """Nest a transaction. The result is a :class:`TxnResult`. If its conditions fail, the outer one continues."""
         return cls(
             "txn",
-            when=_several("when", when, Compare),
-            then=_several("then", then, Op),
-            otherwise=_several("otherwise", otherwise, Op),
+            when=_checked_tuple("when", when, Compare),
+            then=_checked_tuple("then", then, Op),
+            otherwise=_checked_tuple("otherwise", otherwise, Op),
         )
 
 

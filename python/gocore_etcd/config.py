@@ -104,8 +104,8 @@ class Manager(ManagerBase[T]):
                 requests apply.
 
         Raises:
-            MalformedError: a source cannot be read (the error names the place), or the settings were refused. Those in
-                force stay.
+            MalformedError: a source cannot be read (the error names the position), or the settings were refused. The
+                active ones stay.
             InvalidArgumentError: the value of an environment variable does not fit its field.
             UnavailableError: the base is in etcd, which is unavailable.
 
@@ -139,7 +139,7 @@ class Manager(ManagerBase[T]):
         _run(self._write_steps(settings, timeout))
 
     def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
-        """Change the newest settings, and return the active ones then.
+        """Change the newest settings, and return the resulting active settings.
 
         >>> from tempfile import TemporaryDirectory
         >>> with TemporaryDirectory() as directory:
@@ -175,7 +175,7 @@ class Manager(ManagerBase[T]):
         Raises:
             UnsupportedError: no source can be watched.
             UnavailableError: the base is in etcd, which is unavailable. The settings are still watched, and the
-                stored ones come into force as soon as etcd is back. To wait for that, call this again.
+                stored ones become active as soon as etcd is back. To wait for that, call this again.
 
         """
         _run(self._start_watch_steps(timeout))

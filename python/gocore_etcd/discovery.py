@@ -119,8 +119,7 @@ class WithDiscovery(ClientBase):
         and the current instances. Starting never waits.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
-        keeps
-        trying: continue to iterate. For a handler it is logged.
+        keeps trying: continue to iterate. For a handler it is logged.
 
         """
         return deliver(calls.watch(self, name), handler)

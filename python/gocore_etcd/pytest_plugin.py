@@ -45,7 +45,7 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     """
     from ._errors import EtcdError  # noqa: PLC0415
     from ._internal.shared import lifetime  # noqa: PLC0415
-    from ._internal.shared.call import Call, nothing, run_sync  # noqa: PLC0415
+    from ._internal.shared.call import Call, discard_result, run_sync  # noqa: PLC0415
     from ._time import DEFAULT_TIMEOUT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
@@ -55,7 +55,7 @@ def _deregister_leftovers(etcd: Etcd) -> None:
             while client._kept:  # noqa: SLF001
                 release = partial(client._kept.popitem()[0].release, DEFAULT_TIMEOUT)  # noqa: SLF001
                 with suppress(EtcdError):
-                    run_sync(Call("registration.deregister", release, nothing, cancels=False))
+                    run_sync(Call("registration.deregister", release, discard_result, cancels=False))
 
 
 @pytest.fixture(scope="session")

@@ -11,7 +11,7 @@ from ._internal.shared.call import run_sync
 from ._internal.shared.events import NOTHING
 from ._internal.shared.handlers import IN_THREAD, Subscription
 from ._internal.watch import WatchBase
-from ._time import DEFAULT, NANOSECONDS, Timeout, limit
+from ._time import DEFAULT, NANOSECONDS, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -50,7 +50,7 @@ class Watch(WatchBase[E]):
                 keeps trying.
 
         """
-        nanos = limit(self._events.op, timeout)
+        nanos = wait_timeout_ns(self._events.op, timeout)
         return self._next(None if nanos is None or nanos < 0 else monotonic() + nanos / NANOSECONDS)
 
     def __iter__(self) -> Self:

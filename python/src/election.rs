@@ -78,12 +78,12 @@ pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> Py
     let op = "election.observe";
     enter(py, op, || {
         let connection = client.connection(op)?;
-        Ok(observed(connection, connection.client.observe(key)?))
+        Ok(leader_stream(connection, connection.client.observe(key)?))
     })
 }
 
 /// Wraps an observation in a stream of leaders for Python.
-pub(crate) fn observed(connection: &Connection, observation: Observation) -> EventStream {
+pub(crate) fn leader_stream(connection: &Connection, observation: Observation) -> EventStream {
     let is_current = current(&observation);
     EventStream::new(&connection.runtime, "election.observe", until_closed!(observation), leader)
         .with_is_current(is_current)

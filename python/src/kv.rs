@@ -95,7 +95,7 @@ impl CompareArgument {
 }
 
 /// Converts a transaction from Python's `Compare` and `Op` objects.
-fn plan(op: &'static str, lists: &PlanArguments<'_>, depth: usize) -> PyResult<Result<Txn>> {
+fn convert_txn(op: &'static str, lists: &TxnArgument<'_>, depth: usize) -> PyResult<Result<Txn>> {
     if depth > MAX_DEPTH {
         return Ok(Err(invalid(op, "then", format!("is nested more than {MAX_DEPTH} deep"))));
     }
@@ -120,7 +120,7 @@ fn plan(op: &'static str, lists: &PlanArguments<'_>, depth: usize) -> PyResult<R
 
 /// The three lists of a transaction.
 #[derive(FromPyObject)]
-struct PlanArguments<'py> {
+struct TxnArgument<'py> {
     when: Bound<'py, PyAny>,
     then: Bound<'py, PyAny>,
     otherwise: Bound<'py, PyAny>,
@@ -138,7 +138,7 @@ fn operation(op: &'static str, each: &Bound<'_, PyAny>, depth: usize) -> PyResul
         }
         "get" => range()?.into_range(op).map(Op::Get),
         "delete" => range()?.into_range(op).map(Op::Delete),
-        "txn" => plan(op, &each.extract()?, depth + 1)?.map(Op::Txn),
+        "txn" => convert_txn(op, &each.extract()?, depth + 1)?.map(Op::Txn),
         other => Err(invalid(op, "then", format!("there is no operation {other:?}"))),
     })
 }
@@ -232,12 +232,12 @@ pub(crate) fn kv_list(
     let call = Call::read(op, timeout_ns).with_key(&first);
     enter(py, op, || {
         let range = wanted.into_range(op)?;
-        begin(client, call, |kv| async move { kv.list(range).await }, listed)
+        begin(client, call, |kv| async move { kv.list(range).await }, listing_tuple)
     })
 }
 
 /// Converts a listing to the tuple (keys and values, count, more, revision).
-pub(crate) fn listed(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
+pub(crate) fn listing_tuple(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
     let Listing { kvs, count, more, revision } = listing;
     (key_values(py, kvs)?, count, more, revision).into_py_any(py)
 }
@@ -332,7 +332,7 @@ pub(crate) fn kv_delete_with_prev(
     let call = Call::write(op, timeout_ns).with_key(&first);
     enter(py, op, || {
         let range = wanted.into_range(op)?;
-        begin(client, call, |kv| async move { kv.delete_with_prev(range).await }, listed)
+        begin(client, call, |kv| async move { kv.delete_with_prev(range).await }, listing_tuple)
     })
 }
 
@@ -364,10 +364,10 @@ pub(crate) fn kv_txn(
     guards: Vec<PyRef<'_, Guard>>,
 ) -> PyResult<Operation> {
     let op = "kv.commit";
-    let planned = plan(op, &transaction.extract()?, 0)?;
+    let converted = convert_txn(op, &transaction.extract()?, 0)?;
     let call = Call::write(op, timeout_ns);
     enter(py, op, || {
-        let txn = guards.iter().fold(planned?, |txn, guard| txn.guarded_by(guard.0.clone()));
+        let txn = guards.iter().fold(converted?, |txn, guard| txn.guarded_by(guard.0.clone()));
         begin(client, call, |kv| async move { kv.commit(txn).await }, txn_result)
     })
 }

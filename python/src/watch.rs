@@ -56,17 +56,17 @@ fn change(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
         }
         Change::PutWithPrev { kv, prev_kv } => {
             let kv = KeyValue::of(py, kv)?;
-            untracked(py, PutWithPrev::new(kv, before(py, prev_kv)?))?.into_py_any(py)
+            untracked(py, PutWithPrev::new(kv, prev_key_value(py, prev_kv)?))?.into_py_any(py)
         }
         Change::DeleteWithPrev { key, revision, prev_kv } => {
             let key = PyBytes::new(py, &key).unbind();
-            untracked(py, DeleteWithPrev::new(key, revision, before(py, prev_kv)?))?.into_py_any(py)
+            untracked(py, DeleteWithPrev::new(key, revision, prev_key_value(py, prev_kv)?))?.into_py_any(py)
         }
         other => Err(raise(py, &unknown("kv.watch", other))),
     }
 }
 
 /// Converts the previous key-value pair of a change, if there is one.
-fn before(py: Python<'_>, kv: Option<core::KeyValue>) -> PyResult<Option<Py<KeyValue>>> {
+fn prev_key_value(py: Python<'_>, kv: Option<core::KeyValue>) -> PyResult<Option<Py<KeyValue>>> {
     kv.map(|kv| KeyValue::of(py, kv)).transpose()
 }

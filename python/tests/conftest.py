@@ -12,7 +12,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import aio
-from support.app_settings import Place, Settings
+from support.app_settings import ConfigDir, Settings
 from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script
 
@@ -136,15 +136,15 @@ def _queue(client, kind, key):
 
 
 @pytest.fixture
-def steal(client):
+def delete_owner_key(client):
     """Delete the key of a lock or leadership, as an operator could. The owner must notice that."""
 
-    def steal(held):
+    def delete_owner_key(held):
         (owner,) = client.kv.list(gocore_etcd.Range.prefix(held.key + "/", order="oldest", limit=1)).kvs
         assert owner.create_revision == held.token
         client.kv.delete(owner.key)
 
-    return steal
+    return delete_owner_key
 
 
 @pytest.fixture
@@ -175,17 +175,17 @@ def source(api, request, tmp_path):
 
 
 @pytest.fixture
-def place(tmp_path):
-    return Place(tmp_path)
+def config_dir(tmp_path):
+    return ConfigDir(tmp_path)
 
 
 @pytest.fixture
-def manager(api, place):
+def manager(api, config_dir):
     """Create managers, and reset them at the end."""
     made = []
 
     def manager(defaults=None, **options):
-        made.append(api.config.Manager("app", defaults or Settings(), **{"path": place.path, **options}))
+        made.append(api.config.Manager("app", defaults or Settings(), **{"path": config_dir.path, **options}))
         return made[-1]
 
     yield manager

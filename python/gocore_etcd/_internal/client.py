@@ -10,8 +10,8 @@ from gocore_etcd._internal.shared import dispatch, lifetime
 from gocore_etcd._internal.shared import lazy as _lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.block_exit import Outage
-from gocore_etcd._internal.shared.call import Call, same
-from gocore_etcd._time import DEFAULT, DEFAULT_TIMEOUT, limit
+from gocore_etcd._internal.shared.call import Call, keep_result
+from gocore_etcd._time import DEFAULT, DEFAULT_TIMEOUT, wait_timeout_ns
 
 if TYPE_CHECKING:
     import os
@@ -52,14 +52,14 @@ class ClientBase:
         config = _lazy.config
         self._settings = config.Settings(
             endpoints=config.endpoint_list(endpoints),
-            prefix=config.checked("prefix", prefix, str, "str"),
-            username=config.checked("username", username, str | None, "str"),
-            password=config.checked("password", password, str | None, "str"),
+            prefix=config.check_type("prefix", prefix, str, "str"),
+            username=config.check_type("username", username, str | None, "str"),
+            password=config.check_type("password", password, str | None, "str"),
             dial_timeout=config.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
             request_timeout=config.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
             tls=config.tls_settings(tls),
             auto_sync_interval=config.optional_ns("auto_sync_interval", auto_sync_interval),
-            lazy=config.checked("lazy", lazy, bool, "bool"),
+            lazy=config.check_type("lazy", lazy, bool, "bool"),
             cache_dir=config.optional_path("cache_dir", cache_dir),
             password_file=config.optional_path("password_file", password_file),
             metric_labels=config.labels(metric_labels),
@@ -112,7 +112,7 @@ class ClientBase:
             UnauthenticatedError: the client has no user.
 
         """
-        self._connected("client.set_password").set_password(_lazy.config.checked("password", password, str, "str"))
+        self._connected("client.set_password").set_password(_lazy.config.check_type("password", password, str, "str"))
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"
@@ -149,7 +149,7 @@ class ClientBase:
         op = "client.connect"
         lifetime.start_threads(op)
         wanted = self._settings
-        return Call(op, lambda: _native.client_connect(wanted), same)
+        return Call(op, lambda: _native.client_connect(wanted), keep_result)
 
     def _adopt(self, handle: _native.Client) -> None:
         self._handle = handle
@@ -157,7 +157,7 @@ class ClientBase:
         lifetime.add_client(self)
 
     def _close_call(self, timeout: Timeout) -> Call[None]:
-        native, nanos = self._connected("client.close"), limit("client.close", timeout)
+        native, nanos = self._connected("client.close"), wait_timeout_ns("client.close", timeout)
 
         def start() -> _native.Operation:
             operation = _native.client_close(native, nanos)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -25,23 +25,23 @@ class ClusterBase:
 
     def _members(self, timeout: Timeout) -> Call[list[Member]]:
         op, native = "cluster.members", self._native
-        limit = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.cluster_members(native, limit), _read_members)
+        nanos = request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.cluster_members(native, nanos), _read_members)
 
     def _status(self, timeout: Timeout) -> Call[list[MemberStatus]]:
         op, native = "cluster.status", self._native
-        limit = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.cluster_status(native, limit), _read_status)
+        nanos = request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.cluster_status(native, nanos), _read_status)
 
     def _revision(self, timeout: Timeout) -> Call[int]:
         op, native = "cluster.revision", self._native
-        limit = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.cluster_revision(native, limit), same)
+        nanos = request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.cluster_revision(native, nanos), keep_result)
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
-        limit, number = request_timeout_ns(op, timeout), lazy.txn.revision_number(op, "revision", revision)
-        return Call(op, lambda: _native.cluster_compact(native, limit, number), nothing)
+        nanos, number = request_timeout_ns(op, timeout), lazy.txn.revision_number(op, "revision", revision)
+        return Call(op, lambda: _native.cluster_compact(native, nanos, number), discard_result)
 
 
 def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memoryview, timeout: Timeout) -> Call[bytes]:
@@ -49,9 +49,9 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
     op = "client.raw_call"
     if not isinstance(request, bytes | bytearray | memoryview):
         raise TypeError(f"request must be bytes, not {type(request).__name__}")
-    native, limit = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     name, message = string(op, "method", method), bytes(request)
-    return Call(op, lambda: _native.client_raw_call(native, limit, name, message), same)
+    return Call(op, lambda: _native.client_raw_call(native, nanos, name, message), keep_result)
 
 
 def _read_members(answer: list[Any]) -> list[Member]:

@@ -69,8 +69,8 @@ class Manager(ManagerBase[T]):
         await self._run(self._start_watch_steps(timeout))
 
     async def _run(self, steps: Steps[R]) -> R:
-        for served in self._source_runners:
-            served.loop = asyncio.get_running_loop()
+        for runner in self._source_runners:
+            runner.loop = asyncio.get_running_loop()
         return await _run(steps)
 
     def _runner(self) -> Runner:

@@ -11,7 +11,7 @@ from gocore_etcd._internal.shared.events import NOTHING
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
 from gocore_etcd._internal.watch import WatchBase
-from gocore_etcd._time import DEFAULT, NANOSECONDS, Timeout, limit
+from gocore_etcd._time import DEFAULT, NANOSECONDS, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,7 +37,7 @@ class Watch(WatchBase[E]):
 
     async def next(self, *, timeout: Timeout = DEFAULT) -> E:
         """Wait for the next update, as :meth:`gocore_etcd.Watch.next`."""
-        nanos = limit(self._events.op, timeout)
+        nanos = wait_timeout_ns(self._events.op, timeout)
         now = asyncio.get_running_loop().time()
         return await self._next(None if nanos is None or nanos < 0 else now + nanos / NANOSECONDS)
 

@@ -80,22 +80,22 @@ class Etcd:
 
     def freeze(self, *members: str) -> None:
         """Stop the processes as a debugger does: connections stay open, and nothing is answered."""
-        for member in self._named(members):
+        for member in self._select_members(members):
             member.freeze()
 
     def resume(self, *members: str) -> None:
         """Resume them after :meth:`freeze`."""
-        for member in self._named(members):
+        for member in self._select_members(members):
             member.resume()
 
     def stop(self, *members: str) -> None:
         """Kill the processes. The data stay."""
-        for member in self._named(members):
+        for member in self._select_members(members):
             member.stop()
 
     def start(self, *members: str) -> None:
         """Start what was stopped, and resume what was frozen. Wait until it answers, if a majority of members runs."""
-        has_started = [member.launch() for member in self._named(members)]
+        has_started = [member.launch() for member in self._select_members(members)]
         running = self._running()
         if any(has_started) and 2 * len(running) > len(self._members):
             for member in running:
@@ -175,7 +175,7 @@ class Etcd:
         for member in self._members.values():
             member.close()
 
-    def _named(self, endpoints: tuple[str, ...]) -> list[Member]:
+    def _select_members(self, endpoints: tuple[str, ...]) -> list[Member]:
         if unknown := set(endpoints) - set(self._members):
             raise ValueError(f"no member has the endpoint {', '.join(unknown)}")
         return [self._members[endpoint] for endpoint in endpoints or self._members]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 START_TIMEOUT = 60.0
 """How long etcd may take to start on a busy machine, in seconds."""
-REQUEST_LIMIT = 10.0
+REQUEST_TIMEOUT = 10.0
 HELP = (
     "there is no etcd on the PATH: install one, from https://github.com/etcd-io/etcd/releases or with "
     "`apt-get install etcd-server`, or set $ETCD_BIN to the path of one"
@@ -139,20 +139,20 @@ class Member:
     def freeze(self) -> None:
         """Stop its process as SIGSTOP does. Its connections stay open, and nothing answers."""
         if self.is_running():
-            self._order(supervisor.FREEZE)
+            self._send_command(supervisor.FREEZE)
             self._is_frozen = bool(self._process and self._process.stdout and self._process.stdout.readline())
 
     def resume(self) -> None:
         """Resume it after :meth:`freeze`."""
         if self._is_frozen:
             self._is_frozen = False
-            self._order(supervisor.RESUME)
+            self._send_command(supervisor.RESUME)
 
     def stop(self) -> None:
         """Kill it. Its data stays."""
         if self._process is None:
             return
-        self._order(supervisor.KILL)
+        self._send_command(supervisor.KILL)
         self._process.communicate()
         self._process, self._is_frozen = None, False
 
@@ -170,7 +170,7 @@ class Member:
 
     def request(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
         """Send a request to etcd's HTTP gateway, and return the answer."""
-        connection = http.client.HTTPConnection(self.endpoint, timeout=REQUEST_LIMIT)
+        connection = http.client.HTTPConnection(self.endpoint, timeout=REQUEST_TIMEOUT)
         with contextlib.closing(connection):
             try:
                 connection.request(method, path, None if body is None else json.dumps(body))
@@ -182,10 +182,10 @@ class Member:
             raise RefusedError(f"etcd has refused {path}: {answer.get('message', answer)}")
         return answer
 
-    def _order(self, order: bytes) -> None:
+    def _send_command(self, command: bytes) -> None:
         if self._process and self._process.stdin:
             with contextlib.suppress(BrokenPipeError):  # it has already exited
-                self._process.stdin.write(order)
+                self._process.stdin.write(command)
 
     @property
     def _log(self) -> Path:

@@ -41,7 +41,8 @@ impl Document {
         self.0.revision()
     }
 
-    /// What was ignored when the document was read, each with its place: a tag such as ``!secret``, or a second document.
+    /// What was ignored when the document was read, each with its position: a tag such as ``!secret``, or a second
+    /// document.
     #[getter]
     fn warnings<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         PyTuple::new(py, self.0.warnings())

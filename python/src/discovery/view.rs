@@ -33,8 +33,8 @@ impl ServiceView {
         self.0.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
     }
 
-    /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return a
-    /// true value for it.
+    /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return
+    /// a true value for it.
     fn call(
         &self,
         py: Python<'_>,

@@ -7,7 +7,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Connection;
-use crate::election::{leader, observed};
+use crate::election::{leader, leader_stream};
 use crate::held::Releasable;
 use crate::held::methods::owned_methods;
 use crate::shared::call::{Call, enter};
@@ -56,14 +56,14 @@ pub(crate) fn leadership_leader(
     timeout_ns: Option<i64>,
 ) -> PyResult<Operation> {
     let op = "election.leader";
-    let ask = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
+    let read = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || leadership.0.begin(call, ask, leader))
+    enter(py, op, || leadership.0.begin(call, read, leader))
 }
 
 /// Starts observing this election. It yields values like the result of `election_leader`.
 #[pyfunction]
 pub(crate) fn leadership_observe(py: Python<'_>, leadership: &Leadership) -> PyResult<EventStream> {
     let op = "election.observe";
-    enter(py, op, || Ok(observed(leadership.0.connection(op)?, leadership.0.get(op)?.observe()?)))
+    enter(py, op, || Ok(leader_stream(leadership.0.connection(op)?, leadership.0.get(op)?.observe()?)))
 }

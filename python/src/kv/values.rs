@@ -52,8 +52,8 @@ macro_rules! methods {
 
             /// Makes `dataclasses.replace`, `asdict`, `pprint` and others treat the value as a dataclass.
             #[classattr]
-            fn __dataclass_fields__() -> OfDataclass {
-                OfDataclass::new("__dataclass_fields__", stringify!($name), Self::FIELDS)
+            fn __dataclass_fields__() -> LazyDataclassAttribute {
+                LazyDataclassAttribute::new("__dataclass_fields__", stringify!($name), Self::FIELDS)
             }
 
             #[classattr]
@@ -62,8 +62,8 @@ macro_rules! methods {
             }
 
             #[classattr]
-            fn __dataclass_params__() -> OfDataclass {
-                OfDataclass::new("__dataclass_params__", stringify!($name), Self::FIELDS)
+            fn __dataclass_params__() -> LazyDataclassAttribute {
+                LazyDataclassAttribute::new("__dataclass_params__", stringify!($name), Self::FIELDS)
             }
 
             fn __eq__<'py>(slf: &Bound<'py, Self>, other: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
@@ -75,7 +75,7 @@ macro_rules! methods {
             }
 
             fn __repr__(slf: &Bound<'_, Self>) -> PyResult<String> {
-                shown(slf, Self::FIELDS)
+                dataclass_repr(slf, Self::FIELDS)
             }
 
             fn __reduce__<'py>(slf: &Bound<'py, Self>) -> PyResult<(Bound<'py, PyAny>, Bound<'py, PyTuple>)> {
@@ -236,11 +236,11 @@ impl KeyValue {
 /// Creates a value that refers only to bytes and numbers, and excludes it from garbage collection. Otherwise the
 /// collector would examine it again and again for as long as the program keeps it.
 pub(crate) fn untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyClassInitializer<T>>) -> PyResult<Py<T>> {
-    let made = Py::new(py, value)?;
+    let object = Py::new(py, value)?;
     // SAFETY: every pyclass instance is an object of the garbage collector, and nothing else refers to this one yet.
     // Untracking an object twice is allowed, so its deallocation may do it again.
-    unsafe { ffi::PyObject_GC_UnTrack(made.as_ptr().cast()) };
-    Ok(made)
+    unsafe { ffi::PyObject_GC_UnTrack(object.as_ptr().cast()) };
+    Ok(object)
 }
 
 /// The names and Python types of the fields of a value.
@@ -260,23 +260,23 @@ fn equal<'py>(value: &Bound<'py, PyAny>, other: &Bound<'py, PyAny>, fields: &Fie
 }
 
 /// Formats a value as the `repr` of a dataclass.
-fn shown(value: &Bound<'_, PyAny>, fields: &Fields) -> PyResult<String> {
-    let shown = |(name, _): &(_, _)| Ok(format!("{name}={}", value.getattr(*name)?.repr()?.to_str()?));
-    let fields: Vec<_> = fields.iter().map(shown).collect::<PyResult<_>>()?;
+fn dataclass_repr(value: &Bound<'_, PyAny>, fields: &Fields) -> PyResult<String> {
+    let format_field = |(name, _): &(_, _)| Ok(format!("{name}={}", value.getattr(*name)?.repr()?.to_str()?));
+    let fields: Vec<_> = fields.iter().map(format_field).collect::<PyResult<_>>()?;
     Ok(format!("{}({})", value.get_type().name()?, fields.join(", ")))
 }
 
 /// An attribute of a real dataclass with the same fields. It is created when it is first read, because that takes a
 /// third of the time that importing the package would take.
 #[pyclass(frozen)]
-struct OfDataclass {
+struct LazyDataclassAttribute {
     attribute: &'static str,
     name: &'static str,
     fields: &'static Fields,
     created: PyOnceLock<Py<PyAny>>,
 }
 
-impl OfDataclass {
+impl LazyDataclassAttribute {
     fn new(attribute: &'static str, name: &'static str, fields: &'static Fields) -> Self {
         Self { attribute, name, fields, created: PyOnceLock::new() }
     }
@@ -290,7 +290,7 @@ impl OfDataclass {
 }
 
 #[pymethods]
-impl OfDataclass {
+impl LazyDataclassAttribute {
     /// Python calls this when the attribute of the class is read.
     fn __get__(
         &self,

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use crate::client::Client;
 use crate::closable::Closable;
 use crate::kv::values::KeyValue;
-use crate::kv::{RangeArgument, listed};
+use crate::kv::{RangeArgument, listing_tuple};
 use crate::shared::call::{Call, enter};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
@@ -26,7 +26,7 @@ impl KvView {
 
     /// As the result of `kv_list`.
     fn listing(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        listed(py, self.0.view(py)?.list())
+        listing_tuple(py, self.0.view(py)?.list())
     }
 
     fn len(&self, py: Python<'_>) -> PyResult<usize> {

@@ -56,19 +56,19 @@ pub(crate) struct PendingAnswer {
 }
 
 enum State {
-    /// It has not arrived. `is_here` is whether a thread is waiting for it.
-    Awaited { is_here: bool },
+    /// It has not arrived. `has_blocked_thread` is whether a thread is waiting for it.
+    Awaited { has_blocked_thread: bool },
     /// It has not arrived. It goes to the waiter with this number.
     Sent(Arc<dyn Waiters>, u64),
     /// It has arrived and can be taken.
     Arrived(Answer),
     /// It was taken, delivered or abandoned.
-    Over,
+    Finished,
 }
 
 impl Default for State {
     fn default() -> Self {
-        Self::Awaited { is_here: false }
+        Self::Awaited { has_blocked_thread: false }
     }
 }
 
@@ -76,11 +76,11 @@ impl PendingAnswer {
     /// Stores an answer that has arrived, or delivers it if a waiter is registered.
     pub(crate) fn put(&self, answer: Answer) {
         let mut state = self.state();
-        match mem::replace(&mut *state, State::Over) {
-            State::Awaited { is_here } => {
+        match mem::replace(&mut *state, State::Finished) {
+            State::Awaited { has_blocked_thread } => {
                 *state = State::Arrived(answer);
                 drop(state);
-                if is_here {
+                if has_blocked_thread {
                     self.arrived.notify_one();
                 }
             }
@@ -89,7 +89,7 @@ impl PendingAnswer {
                 waiters.deliver(waiter, answer);
             }
             // It was abandoned.
-            State::Arrived(_) | State::Over => {
+            State::Arrived(_) | State::Finished => {
                 drop(state);
                 drop(answer);
             }
@@ -99,8 +99,8 @@ impl PendingAnswer {
     /// Waits for the answer and takes it. None if it does not arrive within `timeout`.
     pub(crate) fn wait(&self, timeout: Duration) -> Option<Answer> {
         let awaited = |state: &mut State| match state {
-            State::Awaited { is_here } => {
-                *is_here = true;
+            State::Awaited { has_blocked_thread } => {
+                *has_blocked_thread = true;
                 true
             }
             _ => false,
@@ -109,7 +109,7 @@ impl PendingAnswer {
             Ok(waited) => waited,
             Err(poisoned) => poisoned.into_inner(),
         };
-        match mem::replace(&mut *state, State::Over) {
+        match mem::replace(&mut *state, State::Finished) {
             State::Arrived(answer) => Some(answer),
             before => {
                 *state = before;
@@ -121,7 +121,7 @@ impl PendingAnswer {
     /// Sends the answer to this waiter, now or when it arrives.
     pub(crate) fn send(&self, waiters: Arc<dyn Waiters>, waiter: u64) {
         let mut state = self.state();
-        match mem::replace(&mut *state, State::Over) {
+        match mem::replace(&mut *state, State::Finished) {
             State::Awaited { .. } => *state = State::Sent(waiters, waiter),
             State::Arrived(answer) => {
                 drop(state);
@@ -133,7 +133,7 @@ impl PendingAnswer {
 
     /// Releases the answer, now or when it arrives, because it will not be taken.
     pub(crate) fn abandon(&self) {
-        let before = mem::replace(&mut *self.state(), State::Over);
+        let before = mem::replace(&mut *self.state(), State::Finished);
         drop(before);
     }
 

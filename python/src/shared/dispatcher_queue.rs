@@ -37,15 +37,15 @@ impl Queue {
     /// within `nanos` nanoseconds. Signals are not handled meanwhile. If the wait ends after `abandon_waiters`, this
     /// call never returns.
     fn wait(&self, py: Python<'_>, operation: &Operation, nanos: u64) -> PyResult<Option<Answer>> {
-        let mut waiting = enter(py, "operation.wait", || operation.waiting("operation.wait"))?;
+        let mut waiting = enter(py, "operation.wait", || operation.blocking_wait("operation.wait"))?;
         let timeout = Duration::from_nanos(nanos);
         let pending = waiting.pending();
         // The answer will not be taken, whether it has arrived or not.
-        let left = |answer| {
+        let on_exit = |answer| {
             drop(answer);
             pending.abandon();
         };
-        Ok(without_gil(py, &self.gate, || waiting.wait(timeout), left))
+        Ok(without_gil(py, &self.gate, || waiting.wait(timeout), on_exit))
     }
 
     /// Starts an operation if it has not started, and sends its answer to the waiter with this number.

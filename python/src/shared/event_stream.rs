@@ -87,8 +87,8 @@ impl EventStream {
         let taken = enter(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
         for event in taken.events.into_iter().rev() {
             // If one event cannot be converted, the others must still arrive.
-            let made = event.map_or_else(|error| Failure(error).into_py_any(py), |convert| convert(py));
-            into.append(made.unwrap_or_else(|failed| failed.into_value(py).into_any()))?;
+            let object = event.map_or_else(|error| Failure(error).into_py_any(py), |convert| convert(py));
+            into.append(object.unwrap_or_else(|failed| failed.into_value(py).into_any()))?;
         }
         Ok(taken.is_over)
     }
@@ -106,15 +106,15 @@ impl EventStream {
         })
     }
 
-    /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos` nanoseconds.
-    /// Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
+    /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos`
+    /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
     /// `abandon_waiters`, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
         let events = enter(py, self.0.peek().op, || self.inner()?.events())?;
         Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
     }
 
-    /// Whether changes come at once: of an observation that is open. Never waits.
+    /// Whether this is an open observation that receives changes as they happen. Never waits.
     fn is_current(&self) -> bool {
         let Ok(inner) = self.inner() else { return false };
         inner.open().is_some() && inner.is_current.get().is_some_and(|is_current| is_current())

@@ -11,14 +11,14 @@ use std::time::Duration;
 use pyo3::Python;
 
 /// Releases the GIL, calls `wait`, and acquires the GIL again. If the program has exited meanwhile, this call never
-/// returns: it passes the result to `left` and blocks the thread forever.
+/// returns: it passes the result to `on_exit` and blocks the thread forever.
 ///
 /// `wait` must not use Python objects, because the interpreter may be gone.
 pub(crate) fn without_gil<T: Send>(
     py: Python<'_>,
     gate: &Arc<InterpreterGate>,
     wait: impl FnOnce() -> T + Send,
-    left: impl FnOnce(T) + Send,
+    on_exit: impl FnOnce(T) + Send,
 ) -> T {
     let own = gate.clone();
     let waited = py.detach(move || {
@@ -26,7 +26,7 @@ pub(crate) fn without_gil<T: Send>(
         if own.enter() {
             return waited;
         }
-        left(waited);
+        on_exit(waited);
         loop {
             thread::park();
         }

@@ -17,7 +17,7 @@ use crate::shared::call::enter;
 use crate::shared::operation::Operation;
 
 /// Answers that the loop has not taken, and work that it has not started. `read_end` is readable while there are any.
-pub(crate) struct Mail {
+pub(crate) struct Shared {
     state: Mutex<State>,
     /// Watched by the loop.
     read_end: UnixStream,
@@ -32,7 +32,7 @@ struct State {
     is_closed: bool,
 }
 
-impl Mail {
+impl Shared {
     fn new() -> io::Result<Self> {
         let (read_end, write_end) = UnixStream::pair()?;
         read_end.set_nonblocking(true)?;
@@ -41,7 +41,7 @@ impl Mail {
     }
 
     /// Adds an answer or work, and wakes the loop. After `close` it is dropped.
-    fn add<T>(&self, new: T, place: fn(&mut State) -> &mut Vec<T>) {
+    fn add<T>(&self, new: T, list: fn(&mut State) -> &mut Vec<T>) {
         let mut state = self.state();
         if state.is_closed {
             // Unlock first: dropping an answer may release a lock or a lease in etcd.
@@ -49,7 +49,7 @@ impl Mail {
             drop(new);
             return;
         }
-        place(&mut state).push(new);
+        list(&mut state).push(new);
         self.signal(&mut state);
     }
 
@@ -99,7 +99,7 @@ impl Mail {
     }
 }
 
-impl Waiters for Mail {
+impl Waiters for Shared {
     fn deliver(&self, waiter: u64, answer: Answer) {
         self.add((waiter, answer), |state| &mut state.answers);
     }
@@ -107,29 +107,29 @@ impl Waiters for Mail {
 
 /// The answers for one event loop. A forked child must create a new one.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Inbox(ForkGuarded<Arc<Mail>>);
+pub(crate) struct Inbox(ForkGuarded<Arc<Shared>>);
 
 #[pymethods]
 impl Inbox {
     /// Raises OSError if the system provides no file descriptors.
     #[new]
     fn new() -> PyResult<Self> {
-        Ok(Self(ForkGuarded::new(Arc::new(Mail::new()?))))
+        Ok(Self(ForkGuarded::new(Arc::new(Shared::new()?))))
     }
 
     /// The file descriptor to watch. It is readable while there are answers to take or work to start.
     fn fileno(&self, py: Python<'_>) -> PyResult<i32> {
-        self.mail(py, "inbox.fileno", |mail| Ok(mail.read_end.as_raw_fd()))
+        self.with_shared(py, "inbox.fileno", |shared| Ok(shared.read_end.as_raw_fd()))
     }
 
     /// Starts an operation, and sends its answer to the waiter with this number. With `later`, the operation starts at
     /// the next `take`, together with all others that were postponed.
     fn post(&self, py: Python<'_>, operation: &Operation, waiter: u64, later: bool) -> PyResult<()> {
         let op = "operation.post";
-        self.mail(py, op, |mail| {
-            if let Some((runtime, work)) = operation.send(op, mail.clone(), waiter)? {
+        self.with_shared(py, op, |shared| {
+            if let Some((runtime, work)) = operation.send(op, shared.clone(), waiter)? {
                 match later {
-                    true => mail.add((runtime, work), |state| &mut state.postponed),
+                    true => shared.add((runtime, work), |state| &mut state.postponed),
                     false => runtime.spawn(work),
                 }
             }
@@ -138,19 +138,20 @@ impl Inbox {
     }
 
     /// Starts the postponed work and inserts all answers that have arrived at the front of `into`, the oldest last,
-    /// each with its waiter's number. Never blocks. The file descriptor stays readable until `clear_if_empty` is called.
+    /// each with its waiter's number. Never blocks. The file descriptor stays readable until `clear_if_empty` is
+    /// called.
     ///
     /// The answers go into a list because a return value is lost if a signal interrupts the caller before it has stored
     /// it.
     fn take(&self, py: Python<'_>, into: &Bound<'_, PyList>) -> PyResult<()> {
-        let answers = self.mail(py, "inbox.take", |mail| Ok(mail.take()))?;
+        let answers = self.with_shared(py, "inbox.take", |shared| Ok(shared.take()))?;
         into.set_slice(0, 0, PyList::new(py, answers.into_iter().rev())?.as_any())
     }
 
     /// Makes the file descriptor unreadable, unless something has arrived since `take`.
     fn clear_if_empty(&self, py: Python<'_>) -> PyResult<()> {
-        self.mail(py, "inbox.clear_if_empty", |mail| {
-            mail.clear_if_empty();
+        self.with_shared(py, "inbox.clear_if_empty", |shared| {
+            shared.clear_if_empty();
             Ok(())
         })
     }
@@ -158,14 +159,14 @@ impl Inbox {
     /// Ends the inbox: later answers are released, and the loop is not woken.
     fn close(&self) {
         // In a forked child the inbox belongs to the parent.
-        if let Ok(mail) = self.0.get("inbox.close") {
-            mail.close();
+        if let Ok(shared) = self.0.get("inbox.close") {
+            shared.close();
         }
     }
 }
 
 impl Inbox {
-    fn mail<T>(&self, py: Python<'_>, op: &'static str, work: impl FnOnce(&Arc<Mail>) -> Result<T>) -> PyResult<T> {
+    fn with_shared<T>(&self, py: Python<'_>, op: &'static str, work: impl FnOnce(&Arc<Shared>) -> Result<T>) -> PyResult<T> {
         enter(py, op, || work(self.0.get(op)?))
     }
 }

@@ -16,7 +16,7 @@ use crate::shared::call::Call;
 pub(crate) struct Operation {
     shared: ForkGuarded<Shared>,
     /// Whether the operation continues when this is dropped.
-    goes_on: bool,
+    is_detached: bool,
 }
 
 struct Shared {
@@ -65,12 +65,12 @@ impl Operation {
         };
         let (operation, work) = bridge::Operation::prepare(op, writes, timeout, CancelToken::new(), work, complete);
         let not_started = Mutex::new(Some((runtime.clone(), work)));
-        Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), goes_on: false }
+        Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), is_detached: false }
     }
 
     /// Makes the operation continue when it is dropped.
     pub(crate) fn detached(mut self) -> Self {
-        self.goes_on = true;
+        self.is_detached = true;
         self
     }
 
@@ -79,9 +79,9 @@ impl Operation {
     ///
     /// # Errors
     /// WrongContext in a forked child.
-    pub(crate) fn waiting(&self, op: &'static str) -> Result<Waiting> {
+    pub(crate) fn blocking_wait(&self, op: &'static str) -> Result<BlockingWait> {
         let shared = self.shared.get(op)?;
-        Ok(Waiting { pending: shared.pending.clone(), not_started: shared.take_not_started() })
+        Ok(BlockingWait { pending: shared.pending.clone(), not_started: shared.take_not_started() })
     }
 
     /// Sends the answer to one of `waiters`, now or when it arrives. Returns the work if it has not started; the caller
@@ -104,7 +104,7 @@ impl Operation {
 impl Drop for Operation {
     fn drop(&mut self) {
         match self.shared.get("operation.drop") {
-            Ok(shared) if self.goes_on => {
+            Ok(shared) if self.is_detached => {
                 if let Some((runtime, work)) = shared.take_not_started() {
                     runtime.spawn(work);
                 }
@@ -115,12 +115,12 @@ impl Drop for Operation {
 }
 
 /// Waits for an answer on the thread that needs it.
-pub(crate) struct Waiting {
+pub(crate) struct BlockingWait {
     pending: Arc<PendingAnswer>,
     not_started: Option<(Runtime, Work)>,
 }
 
-impl Waiting {
+impl BlockingWait {
     /// The answer, or None if it does not arrive within `timeout`.
     pub(crate) fn wait(&mut self, timeout: Duration) -> Option<Answer> {
         match self.not_started.take() {

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from config_commands import Configuration
 from election_commands import Elections
 from gocore_etcd import Client, ClosedError, EtcdError, Leading, LostError, Op
-from output import emit, failed, now
+from output import emit, emit_failure, now
 from service_commands import Services
 
 # The log lines appear between the events, as with the Rust agent. They are shown when a test fails.
@@ -39,12 +39,12 @@ class Agent(Elections, Services, Configuration):
         try:
             yield from getattr(self, f"do_{what}", self._unknown)(**command) or ()
         except EtcdError as error:
-            failed(what, error)
+            emit_failure(what, error)
         self.closed = what == "close"
 
     def do_lock(self, key="", ttl_ms=0, shared=0):
         emit("waiting", key=key)
-        self._acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
+        self._on_acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
 
     def do_is_held(self):
         emit("held", held=self.held is not None and self.held.is_held(), at_ns=now())
@@ -79,13 +79,13 @@ class Agent(Elections, Services, Configuration):
     def _unknown(**command):
         emit("failed", do=str(command), kind="Unknown", message="no such command")
 
-    def _acquired(self, lock):
+    def _on_acquired(self, lock):
         emit("acquired", key=lock.key, token=lock.token, at_ns=now())
         lock.on_lost(lambda: emit("lost", at_ns=now()))
         self.held = lock
 
 
-def blocking(steps):
+def run_blocking(steps):
     """Run the steps of a command. The yielded value already is the result, because the call has blocked."""
     result = None
     with contextlib.suppress(StopIteration):
@@ -103,7 +103,7 @@ def follow(candidacy, while_leading):
             except ClosedError:
                 return
             except EtcdError as error:
-                failed("candidacy", error)
+                emit_failure("candidacy", error)
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
@@ -118,7 +118,7 @@ def follow(candidacy, while_leading):
 pool = ThreadPoolExecutor()
 
 
-def caching():
+def cache_options():
     """Return the arguments of a client that may start without etcd, if the agent was asked to be one."""
     cache = os.environ.get("GOCORE_ETCD_AGENT_CACHE")
     return {"lazy": True, "cache_dir": cache} if cache else {}
@@ -127,13 +127,13 @@ def caching():
 def main():
     prefix, *endpoints = sys.argv[1:]
     try:
-        agent = Agent(Client(endpoints, prefix=prefix, dial_timeout=15, **caching()), follow, pool.submit)
+        agent = Agent(Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options()), follow, pool.submit)
     except EtcdError as error:
-        failed("connect", error)
+        emit_failure("connect", error)
         return
     emit("connected")
     while not agent.closed and (line := sys.stdin.readline()):
-        blocking(agent.execute(line))
+        run_blocking(agent.execute(line))
     if agent.closed:
         # These threads still report events, and try writes that must fail.
         for thread in agent.candidate_runs:

@@ -7,13 +7,13 @@ import asyncio
 import contextlib
 import sys
 
-from agent import Agent, caching
+from agent import Agent, cache_options
 from gocore_etcd import ClosedError, EtcdError, Leading
 from gocore_etcd.aio import Client, config
-from output import emit, failed
+from output import emit, emit_failure
 
 
-async def awaiting(steps):
+async def run_awaiting(steps):
     """Run the steps of a command: await each yielded call, and send back its result."""
     with contextlib.suppress(StopIteration):
         call = next(steps)
@@ -36,7 +36,7 @@ def follow(candidacy, while_leading):
             except ClosedError:
                 return
             except EtcdError as error:
-                failed("candidacy", error)
+                emit_failure("candidacy", error)
                 continue
             leadership = candidacy.leadership
             if isinstance(state, Leading) and leadership is not None:
@@ -59,14 +59,14 @@ def begin(call):
 async def main():
     prefix, *endpoints = sys.argv[1:]
     try:
-        agent = Agent(await Client(endpoints, prefix=prefix, dial_timeout=15, **caching()), follow, begin)
+        agent = Agent(await Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options()), follow, begin)
     except EtcdError as error:
-        failed("connect", error)
+        emit_failure("connect", error)
         return
     agent.managers = config
     emit("connected")
     while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
-        await awaiting(agent.execute(line))
+        await run_awaiting(agent.execute(line))
 
 
 if __name__ == "__main__":

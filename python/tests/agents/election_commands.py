@@ -44,7 +44,7 @@ class Elections:
             emit("resigned", at_ns=now())
 
     def do_observe(self, key=""):
-        self.client.observe(key, _observed)
+        self.client.observe(key, _emit_leader)
 
     def do_candidacy(self, key="", identity="", ttl_ms=0, journal=""):
         candidacy = self.client.candidacy(key, identity, ttl_ms / 1000)
@@ -80,7 +80,7 @@ class Elections:
             yield
 
 
-def _observed(leader):
+def _emit_leader(leader):
     fields = ("identity", "token", "revision")
     emit("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=now())
 

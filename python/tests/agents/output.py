@@ -15,7 +15,7 @@ def now():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
-def failed(what, error):
+def emit_failure(what, error):
     # The core's name of the kind is the name of the class without "Error".
     kind = type(error).__name__.removesuffix("Error").replace("OperationCancelled", "Cancelled")
     emit("failed", do=what, kind=kind, message=str(error))

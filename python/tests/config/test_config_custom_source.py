@@ -28,8 +28,8 @@ class WritableStore(Store):
         self.content = document.nested()
 
 
-def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(place):
-    assert config.Manager("app", {"a": 0, "b": 0}, path=place.path, overlays=[Store({"a": 1})]).read() == {
+def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(config_dir):
+    assert config.Manager("app", {"a": 0, "b": 0}, path=config_dir.path, overlays=[Store({"a": 1})]).read() == {
         "a": 1,
         "b": 0,
     }
@@ -55,7 +55,7 @@ def test_what_goes_wrong_in_a_source_is_an_error_with_its_name(content, error):
         config.Manager("app", {"a": 0}, source=Store(content)).read()
 
 
-def test_an_overlay_that_hangs_is_left_out_after_its_timeout(place):
+def test_an_overlay_that_hangs_is_left_out_after_its_timeout(config_dir):
     released = threading.Event()
 
     class Hanging(config.CustomSource):
@@ -64,7 +64,7 @@ def test_an_overlay_that_hangs_is_left_out_after_its_timeout(place):
         def load(self):
             released.wait(60)
 
-    settings = config.Manager("app", {"a": 0}, path=place.path, overlays=[Hanging()])
+    settings = config.Manager("app", {"a": 0}, path=config_dir.path, overlays=[Hanging()])
     assert settings.read() == {"a": 0}
     assert "Hanging" in str(settings.last_error)
     released.set()
@@ -91,39 +91,39 @@ def test_a_watch_follows_a_source_through_an_outage(interval, until):
     until(lambda: gc.collect() is not None and alive() is None)
 
 
-def test_an_overridden_load_of_a_file_source_is_used_also_by_the_watch(place):
+def test_an_overridden_load_of_a_file_source_is_used_also_by_the_watch(config_dir):
     class Decrypted(FileSource):
         def load(self, **options):
             return {"word": super().load(**options)["word"][::-1]}
 
-    place.write("word: cba")
-    settings, changes = config.Manager("app", {"word": "abc"}, source=Decrypted(place.path, "app")), queue.SimpleQueue()
+    config_dir.write("word: cba")
+    settings, changes = config.Manager("app", {"word": "abc"}, source=Decrypted(config_dir.path, "app")), queue.SimpleQueue()
     settings.on_change(lambda _, new: changes.put(new))
     settings.start_watch()
-    place.write("word: fed")
+    config_dir.write("word: fed")
     assert changes.get(timeout=30) == {"word": "def"}
     settings.stop_watch()
 
 
-def test_an_async_load_runs_in_the_loop_of_the_manager(place):
+def test_an_async_load_runs_in_the_loop_of_the_manager(config_dir):
     class InLoop(aio.FileSource):
         async def load(self, **options):
             return {"loop": id(asyncio.get_running_loop()), **(await super().load(**options)).nested()}
 
     async def scenario():
-        settings = aio_config.Manager("app", {}, source=InLoop(place.path, "app"))
+        settings = aio_config.Manager("app", {}, source=InLoop(config_dir.path, "app"))
         assert await settings.read() == {"loop": id(asyncio.get_running_loop()), "a": 1}
 
-    place.write("a: 1")
+    config_dir.write("a: 1")
     asyncio.run(scenario())
 
 
-def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(place):
+def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(config_dir):
     def handler(_, new):
         if new["a"] == 1:
             raise RuntimeError("cannot bind")
 
-    settings, errors = config.Manager("app", {"a": 0}, path=place.path), queue.SimpleQueue()
+    settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
     settings.on_change(handler)
     settings.on_error(errors.put)
     settings.write({"a": 1})
@@ -134,13 +134,13 @@ def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(plac
     assert settings.last_error is None
 
 
-def test_an_exception_in_an_async_change_handler_reaches_on_error(place):
+def test_an_exception_in_an_async_change_handler_reaches_on_error(config_dir):
     async def handler(_old, _new):
         await asyncio.sleep(0)
         raise RuntimeError("cannot bind")
 
     async def scenario():
-        settings, errors = aio_config.Manager("app", {"a": 0}, path=place.path), asyncio.Queue()
+        settings, errors = aio_config.Manager("app", {"a": 0}, path=config_dir.path), asyncio.Queue()
         settings.on_change(handler)
         settings.on_error(errors.put_nowait)
         await settings.write({"a": 1})
@@ -149,8 +149,8 @@ def test_an_exception_in_an_async_change_handler_reaches_on_error(place):
     asyncio.run(scenario())
 
 
-def test_system_exit_in_a_change_handler_is_reported(place):
-    settings, errors = config.Manager("app", {"a": 0}, path=place.path), queue.SimpleQueue()
+def test_system_exit_in_a_change_handler_is_reported(config_dir):
+    settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
     settings.on_change(lambda *_: sys.exit("cannot bind"))
     settings.on_error(errors.put)
     settings.write({"a": 1})
@@ -158,7 +158,7 @@ def test_system_exit_in_a_change_handler_is_reported(place):
     assert "SystemExit" in str(settings.last_error)
 
 
-def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(place):
+def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(config_dir):
     class Decrypted(FileSource):
         def load(self, **options):
             stored = super().load(**options).nested()
@@ -171,33 +171,33 @@ def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(place):
     def update(source):
         config.Manager("app", {"word": "", "a": 0}, source=source).update(lambda newest: newest.update(a=1))
 
-    place.write("word: terces")
+    config_dir.write("word: terces")
     with pytest.raises(ReadOnlyError, match="Decrypted overrides load but not save"):
-        update(Decrypted(place.path, "app"))
-    assert FileSource(place.path, "app").load().flat() == {"word": "terces"}
-    update(Encrypted(place.path, "app"))
-    assert FileSource(place.path, "app").load().flat() == {"word": "terces", "a": 1}
+        update(Decrypted(config_dir.path, "app"))
+    assert FileSource(config_dir.path, "app").load().flat() == {"word": "terces"}
+    update(Encrypted(config_dir.path, "app"))
+    assert FileSource(config_dir.path, "app").load().flat() == {"word": "terces", "a": 1}
 
 
-def test_values_that_a_subclass_of_a_file_source_passes_on_stay_as_they_were_written(place):
+def test_values_that_a_subclass_of_a_file_source_passes_on_stay_as_they_were_written(config_dir):
     class Decrypted(FileSource):
         def load(self, **options):
             return super().load(**options).nested() | {"word": "plain"}
 
-    place.write("{word: x, zip: 01234, version: 1.10}")
-    settings = config.Manager("app", {"word": "", "zip": "", "version": ""}, source=Decrypted(place.path, "app"))
+    config_dir.write("{word: x, zip: 01234, version: 1.10}")
+    settings = config.Manager("app", {"word": "", "zip": "", "version": ""}, source=Decrypted(config_dir.path, "app"))
     assert settings.read() == {"word": "plain", "zip": "01234", "version": "1.10"}
 
 
-def test_an_overlay_whose_first_load_hangs_shows_in_the_age(place, until):
+def test_an_overlay_whose_first_load_hangs_shows_in_the_age(config_dir, until):
     released = threading.Event()
 
     class Hanging(config.CustomSource):
         def load(self):
             released.wait(60)
 
-    place.write("a: 1")
-    settings = config.Manager("app", {"a": 0}, path=place.path, overlays=[Hanging()])
+    config_dir.write("a: 1")
+    settings = config.Manager("app", {"a": 0}, path=config_dir.path, overlays=[Hanging()])
     with pytest.raises(DeadlineExceededError):
         settings.start_watch(timeout=1)
     until(settings.age)

@@ -24,18 +24,18 @@ from support.helpers import steps
 
 
 @each_api
-def test_the_defaults_apply_until_the_first_read_which_saves_them(manager, place):
+def test_the_defaults_apply_until_the_first_read_which_saves_them(manager, config_dir):
     settings = manager()
     assert settings.get() == Settings()
-    assert not place.file.exists()
+    assert not config_dir.file.exists()
     assert settings.read() == settings.get() == Settings()
-    assert FileSource(place.path, "app").load() == Document(Settings())
+    assert FileSource(config_dir.path, "app").load() == Document(Settings())
     assert settings.last_error is None
     assert "app" in repr(settings)
 
 
-def test_higher_layers_win(manager, place, client, monkeypatch):
-    place.write("server: {port: 1, hosts: [file]}\nratio: 0.1\nlevel: info\nmax_size: 1\n")
+def test_higher_layers_win(manager, config_dir, client, monkeypatch):
+    config_dir.write("server: {port: 1, hosts: [file]}\nratio: 0.1\nlevel: info\nmax_size: 1\n")
     low, high = client.config_source("low"), client.config_source("high")
     low.save({"ratio": 0.2, "server": {"port": 2}})
     high.save({"ratio": 0.3, "maxsize": 3})
@@ -60,7 +60,7 @@ def test_a_string_from_the_environment_has_the_type_of_the_field_or_of_the_defau
 
 
 @each_api
-def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manager, place, caplog, until):
+def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manager, config_dir, caplog, until):
     settings = manager()
 
     def raises(old, new):
@@ -70,11 +70,11 @@ def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manage
     change = events_of(settings.on_change)
     settings.read()
     settings.start_watch()
-    place.write("server: {port: 1}")
+    config_dir.write("server: {port: 1}")
     old, new = change()
     assert (old.server.port, new.server.port) == (8080, 1)
-    place.write("server: {port: 1} # the same\n")
-    place.write("server: {port: 2}")
+    config_dir.write("server: {port: 1} # the same\n")
+    config_dir.write("server: {port: 2}")
     old, new = change()
     assert (old.server.port, new.server.port) == (1, 2)
     until(lambda: "this is logged" in caplog.text)
@@ -111,16 +111,16 @@ def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, manage
         until(lambda: settings.age() == 0)
 
 
-def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, place):
+def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, config_dir):
     settings, received = manager(), queue.SimpleQueue()
     settings.on_change(lambda *_: received.put("change"))
     settings.on_error(received.put)
-    place.write("ratio: 0.5")
+    config_dir.write("ratio: 0.5")
     settings.start_watch()
     assert received.get(timeout=60) == "change"
     settings.reset()
     assert settings.get() == Settings()
-    place.write("ratio: 0.6")
+    config_dir.write("ratio: 0.6")
     assert settings.read().ratio == 0.6
     change = events_of(settings.on_change)
     settings.write(Settings(ratio=0.7))
@@ -128,14 +128,14 @@ def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, place):
     assert received.empty()
 
 
-def test_a_manager_without_references_is_deleted_unless_it_watches(place, until):
+def test_a_manager_without_references_is_deleted_unless_it_watches(config_dir, until):
     class Handler:
         def __call__(self, old, new):
             received.put(new.ratio)
 
     received = queue.SimpleQueue()
     for watches in (False, True):
-        settings, handler = config.Manager("app", Settings(), path=place.path), Handler()
+        settings, handler = config.Manager("app", Settings(), path=config_dir.path), Handler()
         settings.on_change(handler)
         if watches:
             settings.start_watch()
@@ -143,14 +143,14 @@ def test_a_manager_without_references_is_deleted_unless_it_watches(place, until)
         del settings, handler
         gc.collect()
         if watches:
-            place.write("ratio: 0.5")
+            config_dir.write("ratio: 0.5")
             assert received.get(timeout=60) == 0.5
             stop()()
         until(lambda gone=gone: gc.collect() is not None and gone() is None)
 
 
-def test_a_dict_keeps_values_without_a_default(manager, place):
-    place.write("port: 1\nmore: {a: [1, null]}\n")
+def test_a_dict_keeps_values_without_a_default(manager, config_dir):
+    config_dir.write("port: 1\nmore: {a: [1, null]}\n")
     settings = manager({"port": 8080, "host": "localhost"})
     assert settings.read() == {"port": 1, "host": "localhost", "more": {"a": [1, None]}}
     settings.write({"port": 2, "host": "localhost"})
@@ -167,15 +167,15 @@ def test_changed_compares_settings_as_they_would_be_stored():
     assert not changed(math.nan, math.nan)
 
 
-def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_managers(script, place):
-    place.write("port: 1")
+def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_managers(script, config_dir):
+    config_dir.write("port: 1")
     code, out, err = script.run(
         f"""
         import os, warnings
         from gocore_etcd import FileSource, WrongContextError, config
         warnings.simplefilter("ignore")
-        new = lambda: config.Manager("app", {{"port": 8080}}, path={os.fspath(place.path)!r})
-        settings, source = new(), FileSource({os.fspath(place.path)!r}, "app")
+        new = lambda: config.Manager("app", {{"port": 8080}}, path={os.fspath(config_dir.path)!r})
+        settings, source = new(), FileSource({os.fspath(config_dir.path)!r}, "app")
         settings.start_watch()
         if os.fork() == 0:
             for call in (settings.read, settings.start_watch, settings.reset, lambda: settings.write({{"port": 2}}),
@@ -198,18 +198,18 @@ def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_man
     assert out.splitlines()[11:] == ["0 {'port': 1} 1"]
 
 
-def test_a_manager_is_usable_after_ctrl_c_at_any_moment(manager, place, interrupted):
+def test_a_manager_is_usable_after_ctrl_c_at_any_moment(manager, config_dir, interrupted):
     ours = {each.__file__ for each in (config, manager_base, manager_steps)}
     settings = manager()
     for step in steps():
-        place.write(f"ratio: {step + 2}")
+        config_dir.write(f"ratio: {step + 2}")
         _, interrupt = interrupted(settings.start_watch, step, lambda code: code.co_filename in ours)
         if interrupt is None:
             break
         assert settings.read().ratio == step + 2
     assert step > 100, "it was interrupted in the middle"
     change = events_of(settings.on_change)
-    place.write("ratio: 1")
+    config_dir.write("ratio: 1")
     # The handler may still get the previous change first.
     while change()[1].ratio != 1:
         pass

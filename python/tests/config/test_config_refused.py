@@ -11,12 +11,12 @@ from support.async_adapter import each_api
 
 
 @each_api
-def test_refused_settings_change_nothing(manager, place, until):
+def test_refused_settings_change_nothing(manager, config_dir, until):
     settings = manager(validate=not_zero)
-    place.write("ratio: 0.5")
+    config_dir.write("ratio: 0.5")
     problem = events_of(settings.on_error)
     settings.start_watch()
-    place.write("server: {port: 0}\nratio: 0.6\n")
+    config_dir.write("server: {port: 0}\nratio: 0.6\n")
     (error,) = problem()
     assert isinstance(error, MalformedError)
     assert "server.port: must not be 0" in str(error)
@@ -25,22 +25,22 @@ def test_refused_settings_change_nothing(manager, place, until):
     with pytest.raises(MalformedError, match="must not be 0") as caught:
         settings.read()
     assert isinstance(caught.value.__cause__, ValueError)
-    place.write("ratio: 0.7")
+    config_dir.write("ratio: 0.7")
     until(lambda: settings.get().ratio == 0.7)
     until(lambda: settings.last_error is None)
 
 
 @each_api
-def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, place):
+def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, config_dir):
     settings = manager(validate=not_zero)
     settings.read()
-    before = place.file.read_text()
+    before = config_dir.file.read_text()
     changed = settings.get()
     changed.server.port = 0
     with pytest.raises(InvalidArgumentError, match=r"config\.write.*must not be 0"):
         settings.write(changed)
     assert settings.get().server.port == 8080
-    assert place.file.read_text() == before
+    assert config_dir.file.read_text() == before
     change = events_of(settings.on_change)
     changed.server.port = 1
     settings.write(changed)
@@ -48,15 +48,15 @@ def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, p
     assert (old.server.port, new.server.port) == (8080, 1)
 
 
-def test_written_settings_are_validated_even_if_another_layer_overrides_them(manager, place):
+def test_written_settings_are_validated_even_if_another_layer_overrides_them(manager, config_dir):
     settings = manager(overrides={"server": {"port": 1}}, validate=not_zero)
     settings.read()
-    before = place.file.read_text()
+    before = config_dir.file.read_text()
     with pytest.raises(InvalidArgumentError, match="must not be 0"):
         settings.write(Settings(Server(0)))
     with pytest.raises(InvalidArgumentError, match=r"server\.port: expected int, found str"):
         settings.write(Settings(Server("many")))
-    assert place.file.read_text() == before
+    assert config_dir.file.read_text() == before
 
 
 def test_a_validator_may_refuse_by_returning_false(manager):

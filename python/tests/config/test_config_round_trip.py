@@ -150,14 +150,14 @@ def test_variables_are_found_by_their_words_and_named_in_errors(manager, monkeyp
     ],
 )
 def test_a_pydantic_model_gets_strings_as_they_are_written_and_null_for_an_optional_part(
-    manager, place, text, expected
+    manager, config_dir, text, expected
 ):
-    place.write(text)
+    config_dir.write(text)
     assert manager(Service()).read() == expected
 
 
-def test_a_map_in_place_of_a_string_is_refused_by_a_model_too(manager, place):
-    place.write("names: [{a: hush}]")
+def test_a_map_in_place_of_a_string_is_refused_by_a_model_too(manager, config_dir):
+    config_dir.write("names: [{a: hush}]")
     with pytest.raises(MalformedError, match=r"names\.0: .*string") as caught:
         manager(Service()).read()
     assert "hush" not in str(caught.value)
@@ -180,8 +180,8 @@ class Stores:
     stores: dict[str, File | Cache] = dataclasses.field(default_factory=lambda: {"main": File(size=5)})
 
 
-def test_another_variant_has_its_own_defaults(manager, place):
-    place.write("stores: {main: {kind: cache}}")
+def test_another_variant_has_its_own_defaults(manager, config_dir):
+    config_dir.write("stores: {main: {kind: cache}}")
     settings = manager(Stores())
     assert settings.read() == Stores({"main": Cache()})
     settings.write(Stores({"main": File(size=7)}))

@@ -12,7 +12,7 @@ from gocore_etcd import FileSource, InvalidArgumentError, MalformedError
 from support.app_settings import Level, Server
 
 
-def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, place):
+def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, config_dir):
     pydantic = pytest.importorskip("pydantic")
 
     class Database(pydantic.BaseModel):
@@ -23,13 +23,13 @@ def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, place)
         database: Database = Database()
         name: str = pydantic.Field("a", validation_alias="NAME")
 
-    place.write("database: {password: hush, dbport: '1'}\nname: b\n")
+    config_dir.write("database: {password: hush, dbport: '1'}\nname: b\n")
     settings = manager(Model())
     read = settings.read()
     assert (read.database.password.get_secret_value(), read.database.port, read.name) == ("hush", 1, "b")
     settings.write(read.model_copy(update={"name": "c"}))
-    assert FileSource(place.path, "app").load()["database.password"] == "hush"
-    place.write("database: {password: [hush], dbPort: -1}")
+    assert FileSource(config_dir.path, "app").load()["database.password"] == "hush"
+    config_dir.write("database: {password: [hush], dbPort: -1}")
     with pytest.raises(MalformedError, match=r"database\.dbPort: .*greater than 0") as caught:
         settings.read()
     assert "database.password" in str(caught.value)
@@ -89,8 +89,8 @@ class Everything:
         ("node: {name: a, nodes: }", "node", Node("a")),
     ],
 )
-def test_values_are_converted_to_the_annotated_type(manager, place, text, field, value):
-    place.write(text)
+def test_values_are_converted_to_the_annotated_type(manager, config_dir, text, field, value):
+    config_dir.write(text)
     settings = manager(Everything())
     assert getattr(settings.read(), field) == value
     settings.write(settings.get())
@@ -117,8 +117,8 @@ def test_values_are_converted_to_the_annotated_type(manager, place, text, field,
         ("mode: {a: fast}", "mode: expected fast or safe, found dict"),
     ],
 )
-def test_a_value_of_a_wrong_type_is_refused_with_its_path_and_type(manager, place, text, why):
-    place.write(text)
+def test_a_value_of_a_wrong_type_is_refused_with_its_path_and_type(manager, config_dir, text, why):
+    config_dir.write(text)
     with pytest.raises(MalformedError, match=why) as caught:
         manager(Everything()).read()
     assert "hush" not in "".join(traceback.format_exception(caught.value))

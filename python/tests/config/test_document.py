@@ -49,20 +49,20 @@ class Settings:
 SETTINGS = {"level": "debug", "servers": [{"port": 8080, "root": "/srv"}, {"port": 9090, "root": "/srv"}]}
 
 
-def _typed(value):
+def _with_types(value):
     """Return the value with the types of everything in it, in a form that can be compared (NaN equals itself)."""
     match value:
         case dict():
-            return {key: _typed(each) for key, each in value.items()}
+            return {key: _with_types(each) for key, each in value.items()}
         case list():
-            return [_typed(each) for each in value]
+            return [_with_types(each) for each in value]
     return type(value), repr(value)
 
 
 def test_values_are_loaded_with_the_types_they_were_saved_with(source):
     wanted = VALUES | {"nan": math.nan}
     source.save(wanted)
-    assert _typed(source.load().nested()) == _typed(wanted)
+    assert _with_types(source.load().nested()) == _with_types(wanted)
 
 
 def test_a_document_is_read_by_dotted_paths_in_any_case():

@@ -23,7 +23,7 @@ def view(client):
 
 
 @pytest.fixture
-def three(client, view):
+def three_instances(client, view):
     """Three instances, of which the first two are in zone a."""
     for each in (instance(1, zone="a"), instance(2, zone="a", weight="3"), instance(3, zone="b", weight="heavy")):
         client.register(each)
@@ -35,7 +35,7 @@ def shares(times, pick):
     return Counter(pick().id for _ in range(times))
 
 
-def test_picking_by_metadata_a_function_a_key_or_weight(view, three):
+def test_picking_by_metadata_a_function_a_key_or_weight(view, three_instances):
     assert shares(6, view.pick) == {"1": 2, "2": 2, "3": 2}
     assert shares(6, lambda: view.pick(where={"zone": "a"})) == {"1": 3, "2": 3}
     assert shares(6, lambda: view.pick(where=lambda each: each.id != "2")) == {"1": 3, "3": 3}
@@ -44,12 +44,12 @@ def test_picking_by_metadata_a_function_a_key_or_weight(view, three):
     assert all(abs(weighted[id_] - share) <= 3 for id_, share in {"1": 20, "2": 60, "3": 20}.items())
     places = {key: view.pick(key=key).id for key in map(str, range(30))}
     assert set(places.values()) == {"1", "2", "3"}
-    view.report_failure(three[0])
+    view.report_failure(three_instances[0])
     for key, place in places.items():
         assert view.pick(key=key).id == place or place == "1"
 
 
-def test_what_cannot_be_an_option_is_refused(view, three):
+def test_what_cannot_be_an_option_is_refused(view, three_instances):
     with pytest.raises(ZeroDivisionError):
         view.pick(where=lambda _: 1 / 0)
     with pytest.raises(TypeError, match="coroutine"):
@@ -58,12 +58,12 @@ def test_what_cannot_be_an_option_is_refused(view, three):
         with pytest.raises(TypeError, match=named):
             view.pick(**options)
     with pytest.raises(TypeError, match="instance must be a Descriptor"):
-        view.report_failure(three[0].address)
+        view.report_failure(three_instances[0].address)
 
 
-def test_a_call_reports_whether_the_instance_could_be_reached(view, three):
+def test_a_call_reports_whether_the_instance_could_be_reached(view, three_instances):
     with view.call(where={"zone": "b"}) as picked:
-        assert picked == three[2]
+        assert picked == three_instances[2]
     with pytest.raises(ConnectionRefusedError), view.call(where={"zone": "b"}):
         raise ConnectionRefusedError
     assert shares(6, view.pick) == {"1": 3, "2": 3}
@@ -75,7 +75,7 @@ def test_a_call_reports_whether_the_instance_could_be_reached(view, three):
     assert shares(6, view.pick) == {"1": 2, "2": 2, "3": 2}
 
 
-def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view, three):
+def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view, three_instances):
     with view.call(where={"zone": "b"}), pytest.raises(ConnectionResetError), view.call(where={"zone": "b"}):
         raise ConnectionResetError
     with view.call(where={"weight": "3"}) as picked:
@@ -83,7 +83,7 @@ def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view
     assert shares(6, view.pick) == {"1": 6}
 
 
-def test_preferred_instances_are_picked_until_they_are_avoided(view, three):
+def test_preferred_instances_are_picked_until_they_are_avoided(view, three_instances):
     assert shares(6, lambda: view.pick(prefer={"zone": "b"})) == {"3": 6}
     with pytest.raises(TimeoutError), view.call(prefer={"zone": "b"}):
         raise TimeoutError
@@ -104,15 +104,15 @@ def test_preferred_instances_are_picked_until_they_are_avoided(view, three):
         ((LookupError, OSError), ValueError(), False),
     ],
 )
-def test_the_caller_adds_a_rule_for_failures(view, three, rule, error, is_avoided):
+def test_the_caller_adds_a_rule_for_failures(view, three_instances, rule, error, is_avoided):
     with pytest.raises(type(error)), view.call(where={"zone": "b"}, failure_if=rule):
         raise error
-    assert (three[2].id not in shares(6, view.pick)) == is_avoided
+    assert (three_instances[2].id not in shares(6, view.pick)) == is_avoided
     with pytest.raises(TypeError, match="failure_if"):
         view.call(failure_if=503)
 
 
-def test_blocks_that_share_one_call_each_report_their_own_instance(view, three):
+def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_instances):
     call = view.call()
 
     def block():
@@ -126,10 +126,10 @@ def test_blocks_that_share_one_call_each_report_their_own_instance(view, three):
     assert next(second, None) is None
     picked = shares(6, view.pick)
     assert (failed.id in picked, healthy.id in picked) == (False, True)
-    assert len(picked) == len(three) - 1
+    assert len(picked) == len(three_instances) - 1
 
 
-def wrapped(error, cause):
+def with_cause(error, cause):
     error.__cause__ = cause
     return error
 
@@ -144,20 +144,20 @@ def wrapped(error, cause):
         (OSError("Multiple exceptions: [Errno 111] Connect call failed, [Errno 111] Connect call failed"), True),
         (socket.gaierror(-2, "unknown name"), True),
         (ssl.SSLEOFError(), True),
-        (wrapped(RuntimeError("a library's own"), ConnectionResetError()), True),
+        (with_cause(RuntimeError("a library's own"), ConnectionResetError()), True),
         (ExceptionGroup("tasks", [KeyError(), ExceptionGroup("inner", [ConnectionRefusedError()])]), True),
         (ExceptionGroup("tasks", [KeyError()]), False),
         (FileNotFoundError(), False),
         (asyncio.CancelledError(), False),
         (UnavailableError("etcd is unavailable"), False),
-        (wrapped(RuntimeError("so this fails"), UnavailableError("etcd is unavailable")), False),
+        (with_cause(RuntimeError("so this fails"), UnavailableError("etcd is unavailable")), False),
     ],
 )
 def test_connection_errors_and_timeouts_are_failures(error, is_failure):
     assert any(map(service_call.is_failure, service_call.causes(error, None))) == is_failure
 
 
-def test_a_second_try_is_not_blamed_for_the_failure_of_the_first(view, three):
+def test_a_second_try_is_not_blamed_for_the_failure_of_the_first(view, three_instances):
     try:
         with view.call(where={"zone": "b"}):
             raise ConnectionResetError

@@ -65,7 +65,7 @@ def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, can
 
 
 @each_api
-def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
+def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, delete_owner_key):
     received, states = queue.SimpleQueue(), []
 
     def until_reported(state):
@@ -79,7 +79,7 @@ def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, steal):
         leadership = candidacy.leadership
         lost = queue.SimpleQueue()
         leadership.on_lost(lambda: lost.put(leadership.token))
-        steal(leadership)
+        delete_owner_key(leadership)
         assert lost.get(timeout=60) == first.token
         second = _until_leading(candidacy)
         assert second.token > first.token

@@ -84,7 +84,7 @@ def test_work_may_resign_by_itself(client, candidates):
     assert work() == "done"
 
 
-def test_work_that_ends_because_of_a_loss_runs_again(client, steal):
+def test_work_that_ends_because_of_a_loss_runs_again(client, delete_owner_key):
     tokens, running = [], []
     endings = [
         lambda _: None,
@@ -101,7 +101,7 @@ def test_work_that_ends_because_of_a_loss_runs_again(client, steal):
         try:
             if not endings:
                 return "done"
-            steal(leadership)
+            delete_owner_key(leadership)
             assert leadership.wait_lost(timeout=60)
             assert client.leader("k") is None, "it is no candidate as long as it works"
             return endings.pop()(leadership)
@@ -113,10 +113,10 @@ def test_work_that_ends_because_of_a_loss_runs_again(client, steal):
     assert len(tokens) == 5
 
 
-def test_another_exception_after_a_loss_is_passed_on(client, steal):
+def test_another_exception_after_a_loss_is_passed_on(client, delete_owner_key):
     @client.run_as_leader("k", "me", ttl=TTL)
     def work(leadership):
-        steal(leadership)
+        delete_owner_key(leadership)
         assert leadership.wait_lost(timeout=60)
         raise ZeroDivisionError
 
@@ -147,7 +147,7 @@ def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_i
 
 
 @pytest.fixture
-def stuck(api, etcd, until, caplog):
+def stuck_run(api, etcd, until, caplog):
     """Run work that stops etcd and returns AGAIN. Return the client, its leaderships, and how the run ends."""
     caplog.set_level("DEBUG", "gocore_etcd")
     # The work keeps its leaderships, and the session lives longer than the test. So only resigning can release the
@@ -185,8 +185,8 @@ def stuck(api, etcd, until, caplog):
 
 
 @each_api
-def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(etcd, stuck):
-    client, turns, end = stuck
+def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(etcd, stuck_run):
+    client, turns, end = stuck_run
     etcd.start()
     assert end() == "done", "it does not wait behind itself"
     assert turns[0].token < turns[1].token
@@ -194,8 +194,8 @@ def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(e
 
 
 @each_api
-def test_closing_the_client_ends_a_run_that_cannot_resign(stuck):
-    client, _, end = stuck
+def test_closing_the_client_ends_a_run_that_cannot_resign(stuck_run):
+    client, _, end = stuck_run
     with pytest.raises(DeadlineExceededError, match=r"client\.close"):
         client.close(timeout=0.3)
     assert isinstance(end(), ClosedError)

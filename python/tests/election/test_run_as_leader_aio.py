@@ -11,7 +11,7 @@ TTL = 10
 WAIT_TIMEOUT = 60
 
 
-def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
+def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, delete_owner_key):
     async def scenario(client):
         tokens, running = [], 0
         endings = ["is cancelled", "swallows", "returns a value", "is refused", "done"]
@@ -25,7 +25,7 @@ def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
             ending = endings.pop(0)
             try:
                 if ending != "done":
-                    await asyncio.to_thread(steal, leadership)
+                    await asyncio.to_thread(delete_owner_key, leadership)
                     await asyncio.sleep(600)
             except asyncio.CancelledError:
                 # The next campaign must wait until this work has ended.
@@ -46,12 +46,12 @@ def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, steal):
     run(scenario)
 
 
-def test_an_exception_of_cancelled_work_is_raised(run, steal):
+def test_an_exception_of_cancelled_work_is_raised(run, delete_owner_key):
     async def scenario(client):
         @client.run_as_leader("k", "me", ttl=30)
         async def work(leadership, error):
             try:
-                await asyncio.to_thread(steal, leadership)
+                await asyncio.to_thread(delete_owner_key, leadership)
                 await asyncio.sleep(600)
             finally:
                 raise error
@@ -66,14 +66,14 @@ def test_an_exception_of_cancelled_work_is_raised(run, steal):
 
 def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
     async def scenario(client):
-        working, ended, limits = asyncio.Event(), [], []
+        working, ended, deadlines = asyncio.Event(), [], []
 
         @client.run_as_leader("k", "me", ttl=30)
         async def work(_leadership):
             try:
                 working.set()
-                for limit in limits:
-                    limit.reschedule(asyncio.get_running_loop().time())
+                for deadline in deadlines:
+                    deadline.reschedule(asyncio.get_running_loop().time())
                 await asyncio.sleep(600)
             finally:
                 ended.append("work")
@@ -86,21 +86,21 @@ def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
         assert ended == ["work"]
         assert await asyncio.to_thread(candidates, "k") == []
         with pytest.raises(TimeoutError):
-            async with asyncio.timeout(None) as limit:
-                limits.append(limit)
+            async with asyncio.timeout(None) as deadline:
+                deadlines.append(deadline)
                 await work()
         assert ended == ["work"] * 2
 
     run(scenario)
 
 
-def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, steal):
+def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, delete_owner_key):
     async def scenario(client):
         lost = asyncio.Event()
 
         @client.run_as_leader("k", "me", ttl=30)
         async def work(leadership):
-            await asyncio.to_thread(steal, leadership)
+            await asyncio.to_thread(delete_owner_key, leadership)
             try:
                 await asyncio.sleep(600)
             finally:

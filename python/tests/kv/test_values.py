@@ -32,13 +32,13 @@ VALUES = [
 each_value = pytest.mark.parametrize(("value", "fields"), VALUES, ids=lambda each: type(each).__name__)
 
 
-def like(value, fields):
+def equivalent_dataclass(value, fields):
     """Create a real dataclass with the same name and fields, for comparison."""
     cls = dataclasses.make_dataclass(type(value).__name__, list(fields), frozen=True, slots=True)
     return cls(**fields)
 
 
-def changed(value, fields):
+def changed_copies(value, fields):
     """Yield copies of the value. Each has a different value in another field."""
     for name, content in fields.items():
         if isinstance(content, KeyValue):
@@ -71,14 +71,14 @@ def test_fields_can_be_given_by_position_or_by_name(value, fields):
 
 @each_value
 def test_values_are_shown_and_compared_like_dataclasses(value, fields):
-    model = like(value, fields)
+    model = equivalent_dataclass(value, fields)
     assert repr(value) == repr(model)
     assert hash(value) == hash(model)
     assert value != model
     assert value != tuple(fields.values())
     with pytest.raises(TypeError):
         value < value  # noqa: B015, PLR0124
-    for other in changed(value, fields):
+    for other in changed_copies(value, fields):
         assert other != value
 
 
@@ -105,7 +105,7 @@ def test_values_can_be_copied_and_pickled(value, fields):
 @each_value
 def test_the_functions_of_dataclasses_accept_values(value, fields):
     assert [field.name for field in dataclasses.fields(value)] == list(fields)
-    assert dataclasses.asdict(value) == dataclasses.asdict(like(value, fields))
+    assert dataclasses.asdict(value) == dataclasses.asdict(equivalent_dataclass(value, fields))
     name, content = next(iter(fields.items()))
     for replace in (dataclasses.replace, type(value).__replace__):
         assert replace(value) == value

@@ -70,11 +70,11 @@ def start(endpoint, tmp_path, until):
         example.close()
 
 
-def both(name):
+def sync_and_async(name):
     return pytest.mark.parametrize("name", [name, f"{name}_async"])
 
 
-@both("lock")
+@sync_and_async("lock")
 def test_lock(start, name):
     output = start(name).rest()
     assert output[:2] == ["waiting for the lock", "holding /go-core/locks/jobs/report"]
@@ -82,12 +82,12 @@ def test_lock(start, name):
     assert output[3:] == ["unlocked"]
 
 
-@both("job")
+@sync_and_async("job")
 def test_job(start, name):
     assert start(name).rest() == ["exporting as one of 1", "finished"]
 
 
-@both("election")
+@sync_and_async("election")
 def test_election(start, name):
     # Leader and observer are connected only by etcd. The leader resigns after a second, which may be too short for the
     # observer on a busy machine.
@@ -102,7 +102,7 @@ def test_election(start, name):
     assert done[1].startswith("the report was written at revision ")
 
 
-@both("watch")
+@sync_and_async("watch")
 def test_watch(start, name, endpoint, etcd_client, until):
     kv = etcd_client.kv
     kv.put("/go-core/flags/old", "on")
@@ -133,7 +133,7 @@ def test_discovery_follows_an_instance_until_it_has_gone(start, name, instance, 
     ]
 
 
-@both("config")
+@sync_and_async("config")
 def test_a_configuration_follows_its_file_and_etcd(start, name, etcd_client, tmp_path):
     def put(key, value):
         etcd_client.kv.put(f"/go-core/config/billing/{key}", value)

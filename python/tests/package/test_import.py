@@ -7,13 +7,13 @@ import pytest
 
 import gocore_etcd
 
-FAST = {
+ALLOWED_IMPORTS = {
     "import gocore_etcd": "__future__, atexit, logging, typing",
     "from gocore_etcd import Client, Lock": "__future__, _queue, datetime, importlib, logging, math, threading, typing",
 }
 """What each statement may import from the standard library. Other modules, such as ``dataclasses``, take longer."""
 
-LATER = {f"gocore_etcd.{name}" for name in ("_config", "_discovery", "_election", "_registry", "_txn", "config", "kv")}
+LAZY_MODULES = {f"gocore_etcd.{name}" for name in ("_config", "_discovery", "_election", "_registry", "_txn", "config", "kv")}
 """The modules with dataclasses, each of which takes a millisecond."""
 
 
@@ -23,12 +23,12 @@ def python(code):
     return run.stdout.split()
 
 
-@pytest.mark.parametrize("statement", FAST)
+@pytest.mark.parametrize("statement", ALLOWED_IMPORTS)
 def test_the_import_loads_only_what_is_fast(statement):
-    before = f"import sys, {FAST[statement]}; known = set(sys.modules)"
+    before = f"import sys, {ALLOWED_IMPORTS[statement]}; known = set(sys.modules)"
     loaded = python(f"{before}; {statement}; print(*set(sys.modules) - known)")
     assert [name for name in loaded if not name.startswith("gocore_etcd")] == []
-    assert LATER.isdisjoint(loaded)
+    assert LAZY_MODULES.isdisjoint(loaded)
 
 
 def test_nothing_is_imported_after_the_first_client_was_created(script):

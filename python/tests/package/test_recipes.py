@@ -11,7 +11,7 @@ import threading
 import pytest
 
 import gocore_etcd
-from support.helpers import block, reserved_port
+from support.helpers import doc_code_block, reserved_port
 
 
 @pytest.fixture
@@ -44,16 +44,16 @@ def port():
 
 
 @pytest.fixture
-def needs(tmp_path):
+def require_package(tmp_path):
     """Skip the test if this Python has no such package, for example because it is one for another version."""
 
-    def needs(package):
+    def require_package(package):
         # Imported in another process, because warnings are errors here.
         found = subprocess.run([sys.executable, "-W", "ignore", "-c", f"import {package}"], capture_output=True)
         if found.returncode:
             pytest.skip(f"there is no {package} for this Python")
 
-    return needs
+    return require_package
 
 
 def get(port, path):
@@ -72,10 +72,10 @@ def finish(process):
 
 
 @pytest.fixture
-def ask_slowly(port, etcd_client, until):
+def start_slow_request(port, etcd_client, until):
     """Send a request that ends when the key /finish exists. Return a function that ends it and returns its status."""
 
-    def ask_slowly():
+    def start_slow_request():
         answers = []
         request = threading.Thread(target=lambda: answers.append(get(port, "/slow")))
         request.start()
@@ -88,7 +88,7 @@ def ask_slowly(port, etcd_client, until):
 
         return finish
 
-    return ask_slowly
+    return start_slow_request
 
 
 SLOW_FASTAPI = """
@@ -105,15 +105,15 @@ async def slow():
 
 
 def test_fastapi_deregisters_before_the_last_request_ends(  # noqa: PLR0917
-    start, etcd_client, needs, port, tmp_path, until, ask_slowly
+    start, etcd_client, require_package, port, tmp_path, until, start_slow_request
 ):
-    needs("fastapi, uvicorn")
+    require_package("fastapi, uvicorn")
     (tmp_path / "slow.py").write_text(SLOW_FASTAPI)
     command = ["-m", "uvicorn", "--log-level", "error", "--port", str(port), "slow:app"]
-    server = start("main.py", block("recipes.md", "FastAPI"), *command)
+    server = start("main.py", doc_code_block("recipes.md", "FastAPI"), *command)
     until(lambda: server.poll() is not None or get(port, "/docs") == 200, "the start")
     until(lambda: etcd_client.discover("billing"))
-    finish_request = ask_slowly()
+    finish_request = start_slow_request()
     server.send_signal(signal.SIGTERM)
     until(lambda: not etcd_client.discover("billing"))
     assert get(port, "/docs") == 200, "it still answers callers with the old list"
@@ -122,15 +122,15 @@ def test_fastapi_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     assert server.communicate(timeout=60)[0] == ""
 
 
-def test_fastapi_runs_in_a_test_client(start, needs):
-    needs("fastapi, httpx")
+def test_fastapi_runs_in_a_test_client(start, require_package):
+    require_package("fastapi, httpx")
     test = """
 from fastapi.testclient import TestClient
 from main import app
 with TestClient(app) as client:
     print(client.get("/docs").status_code)
 """
-    assert start("main.py", block("recipes.md", "FastAPI"), "-c", test).communicate(timeout=60)[0] == "200\n"
+    assert start("main.py", doc_code_block("recipes.md", "FastAPI"), "-c", test).communicate(timeout=60)[0] == "200\n"
 
 
 SLOW_WSGI = """
@@ -150,17 +150,17 @@ def app(environ, start_response):
 
 
 def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
-    start, etcd_client, needs, port, tmp_path, until, ask_slowly
+    start, etcd_client, require_package, port, tmp_path, until, start_slow_request
 ):
-    needs("gunicorn, gevent")
+    require_package("gunicorn, gevent")
     (tmp_path / "shop.py").write_text(SLOW_WSGI)
     # gunicorn waits 30 s for a worker that gets SIGTERM while it starts. The only one has started when it answers.
     command = ["-m", "gunicorn", "--workers", "1", "--bind", f"127.0.0.1:{port}", "--reuse-port", "shop:app"]
     command += ["--worker-class", "gevent", "--log-level", "error"]
-    server = start("gunicorn.conf.py", block("recipes.md", "gunicorn"), *command)
+    server = start("gunicorn.conf.py", doc_code_block("recipes.md", "gunicorn"), *command)
     until(lambda: server.poll() is not None or get(port, "/hold") == 200, "the start")
     assert [instance.id for instance in until(lambda: etcd_client.discover("web"))] == [f"web-1-{server.pid}"]
-    finish_request = ask_slowly()
+    finish_request = start_slow_request()
     server.send_signal(signal.SIGTERM)
     until(lambda: not etcd_client.discover("web"))
     assert finish_request() == 200
@@ -171,18 +171,18 @@ def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
 
 @pytest.mark.parametrize("server", ["uvicorn", "gunicorn"])
 def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
-    start, etcd, etcd_client, needs, port, tmp_path, until, server
+    start, etcd, etcd_client, require_package, port, tmp_path, until, server
 ):
-    needs(f"fastapi, {server}")
+    require_package(f"fastapi, {server}")
     etcd.stop()
     if server == "uvicorn":
         service, command = "billing", ["--port", str(port), "main:app"]
-        process = start("main.py", block("recipes.md", "FastAPI"), "-m", server, *command)
+        process = start("main.py", doc_code_block("recipes.md", "FastAPI"), "-m", server, *command)
     else:
         (tmp_path / "shop.py").write_text(SLOW_WSGI)
         # The worker is replaced after every third request.
         service, command = "web", ["--bind", f"127.0.0.1:{port}", "--max-requests", "3", "shop:app"]
-        process = start("gunicorn.conf.py", block("recipes.md", "gunicorn"), "-m", server, *command)
+        process = start("gunicorn.conf.py", doc_code_block("recipes.md", "gunicorn"), "-m", server, *command)
     until(lambda: process.poll() is not None or get(port, "/docs") == 200, "the start")
     etcd.start()
     until(lambda: etcd_client.discover(service, timeout=60))
@@ -197,9 +197,9 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
 
 @pytest.mark.parametrize("pool", ["prefork", "threads"])
 def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
-    start, etcd, etcd_client, needs, tmp_path, until, pool
+    start, etcd, etcd_client, require_package, tmp_path, until, pool
 ):
-    needs("celery")
+    require_package("celery")
     # Messages are files. What is sent is received here.
     (tmp_path / "data_in").mkdir()
     (tmp_path / "data_out").symlink_to("data_in")
@@ -215,7 +215,7 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
         "info",
     ]
     etcd.stop()
-    worker = start("shop.py", block("recipes.md", "Celery"), "-m", "celery", "-A", "shop", "worker", *options, **broker)
+    worker = start("shop.py", doc_code_block("recipes.md", "Celery"), "-m", "celery", "-A", "shop", "worker", *options, **broker)
     assert any(" ready." in line for line in worker.stdout)
     etcd.start()
 
@@ -235,7 +235,7 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
 
 def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_client, until):
     # A period that does not end during the test.
-    source = block("recipes.md", "A scheduler that runs on the leader alone").replace("every=60", "every=1.5e9")
+    source = doc_code_block("recipes.md", "A scheduler that runs on the leader alone").replace("every=60", "every=1.5e9")
     source = source.replace(
         "            leadership.wait", "            print('asked', flush=True)\n            leadership.wait"
     )
@@ -251,7 +251,7 @@ def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_cl
 
 
 def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
-    source = block("recipes.md", "A scheduler that runs on the leader alone")
+    source = doc_code_block("recipes.md", "A scheduler that runs on the leader alone")
     source = source.replace("    schedule()", "    print('started', flush=True)\n    schedule()")
     etcd.stop()
     scheduler = start("scheduler.py", source, "scheduler.py")
@@ -265,7 +265,7 @@ def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
 
 
 def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etcd_client, port, tmp_path, until):  # noqa: PLR0917
-    (tmp_path / "billing.yaml").write_text(block("recipes.md", "Kubernetes"))
+    (tmp_path / "billing.yaml").write_text(doc_code_block("recipes.md", "Kubernetes"))
     deployment = gocore_etcd.FileSource(tmp_path, "billing").load().nested()
     template = deployment["spec"]["template"]
     assert template["metadata"]["labels"] == deployment["spec"]["selector"]["matchLabels"]
@@ -276,7 +276,7 @@ def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etc
         each["name"]: of_pod[each["valueFrom"]["fieldRef"]["fieldPath"]] if "valueFrom" in each else etcd.endpoint
         for each in container["env"]
     }
-    source = block("recipes.md", "A health endpoint")
+    source = doc_code_block("recipes.md", "A health endpoint")
     assert f'("", {probe["port"]})' in source
     source = source.replace(f'("", {probe["port"]})', f'("127.0.0.1", {port})')
     etcd.stop()

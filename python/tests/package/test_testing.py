@@ -11,7 +11,7 @@ import pytest
 
 from gocore_etcd import Client, CompactedError, Descriptor, EtcdError, LossReason, Range, RegistrationState, aio
 from gocore_etcd.testing import Etcd
-from support.helpers import block, enable_auth
+from support.helpers import doc_code_block, enable_auth
 
 PLUGIN = ["-p", "no:cacheprovider", "-p", "no:xdist", "-q"]
 
@@ -33,7 +33,7 @@ def tests(tmp_path):
 
 def test_each_test_starts_without_keys_and_without_the_failures_of_the_one_before(tests):
     code, output = tests(
-        block("testing.md", "Python with pytest")
+        doc_code_block("testing.md", "Python with pytest")
         + """
 import pytest
 from gocore_etcd import EtcdError, Range
@@ -197,7 +197,7 @@ def test_it_reports_why_an_etcd_does_not_start(tmp_path, monkeypatch):
             Etcd()
 
 
-def _runs(pid):
+def _is_running(pid):
     try:
         return Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
     except FileNotFoundError:
@@ -232,9 +232,9 @@ time.sleep(300)
     ) as process:
         child, supervisor, directory = process.stdout.readline().split()
         etcd = int(Path(f"/proc/{supervisor}/task/{supervisor}/children").read_text())
-        assert _runs(etcd)
+        assert _is_running(etcd)
         os.kill(process.pid if killed == "tests" else int(supervisor), signal.SIGKILL)
-        until(lambda: not _runs(etcd))
+        until(lambda: not _is_running(etcd))
         if killed == "tests":
             until(lambda: not Path(directory).exists())
         process.kill()

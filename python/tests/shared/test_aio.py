@@ -68,13 +68,13 @@ def test_closing_while_it_connects_leaves_nothing_open(endpoint):
     asyncio.run(scenario())
 
 
-def test_a_timeout_around_a_lost_lock_stays_a_timeout(run, steal):
+def test_a_timeout_around_a_lost_lock_stays_a_timeout(run, delete_owner_key):
     async def scenario(client):
         with pytest.raises(TimeoutError) as caught:
-            async with asyncio.timeout(None) as limit:
+            async with asyncio.timeout(None) as deadline:
                 async with client.lock("k", ttl=10) as lock:
-                    await asyncio.to_thread(steal, lock)
-                    limit.reschedule(asyncio.get_running_loop().time())
+                    await asyncio.to_thread(delete_owner_key, lock)
+                    deadline.reschedule(asyncio.get_running_loop().time())
                     await asyncio.sleep(600)
         assert not isinstance(caught.value, gocore_etcd.EtcdError)
         assert "lost" in caught.value.__cause__.__notes__[0]

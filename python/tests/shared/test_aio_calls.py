@@ -13,7 +13,7 @@ from support.helpers import enable_auth, requests, steps
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
-MANY = 33
+CONCURRENT_GETS = 33
 """The number of gets that start in one turn of the loop: the first is sent at once, the others share a request."""
 
 
@@ -40,17 +40,17 @@ def test_an_answer_wakes_no_other_python_thread(endpoint, prefix, loop, monkeypa
 
 
 def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop):
-    def counted():
+    def request_counts():
         return [requests(etcd.endpoint, method) for method in ("Range", "Txn")]
 
     async def scenario():
         async with aio.Client(etcd.endpoint) as client:
-            kv, keys = client.kv, [f"/k{number}" for number in range(MANY)]
+            kv, keys = client.kv, [f"/k{number}" for number in range(CONCURRENT_GETS)]
             for key in keys[1:]:
                 await kv.put(key, key.encode())
-            before = counted()
+            before = request_counts()
             found = await asyncio.gather(*(kv.get(key) for key in keys))
-            ranges, txns = (after - then for after, then in zip(counted(), before, strict=True))
+            ranges, txns = (after - then for after, then in zip(request_counts(), before, strict=True))
             assert [kv and kv.value for kv in found] == [None, *(key.encode() for key in keys[1:])]
             return ranges, txns
 
@@ -60,15 +60,15 @@ def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop
     assert (ranges in {1, 2}, txns) == (True, 1)
 
 
-class Recorded:
+class RecordingInbox:
     """An inbox that records which operations were postponed."""
 
     def __init__(self, inbox):
         self._inbox = inbox
-        self.put_off = []
+        self.postponed = []
 
     def post(self, operation, number, later):
-        self.put_off.append(later)
+        self.postponed.append(later)
         self._inbox.post(operation, number, later)
 
     def __getattr__(self, name):
@@ -79,7 +79,7 @@ def test_only_gets_with_others_in_flight_are_postponed_and_answers_keep_their_or
     async def scenario():
         async with aio.Client(endpoint, prefix=prefix) as other:
             mailbox = dispatch._state.mailboxes[id(loop)]()
-            inbox = mailbox._inbox = Recorded(mailbox._inbox)
+            inbox = mailbox._inbox = RecordingInbox(mailbox._inbox)
             ended = []
 
             async def get(number):
@@ -91,11 +91,11 @@ def test_only_gets_with_others_in_flight_are_postponed_and_answers_keep_their_or
             await get(0)
             await asyncio.gather(*map(get, range(1, 8)), other.kv.put(other.key("k"), b""))
             waiting.cancel()
-            return inbox.put_off, ended
+            return inbox.postponed, ended
 
     with client.lock("k", ttl=60):
-        put_off, ended = loop.run_until_complete(scenario())
-    assert put_off[:10] == [False, False, False, True, True, True, True, True, True, False]
+        postponed, ended = loop.run_until_complete(scenario())
+    assert postponed[:10] == [False, False, False, True, True, True, True, True, True, False]
     # These share a request. The others may be answered before or after them.
     assert [number for number in ended if number > 2] == [3, 4, 5, 6, 7]
 
@@ -120,7 +120,7 @@ def test_one_refused_get_does_not_fail_the_others_of_its_request(etcd, loop):
 
 @pytest.mark.parametrize("where", ["deliver", "__call__", "post", "run_async"])
 def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, loop, interrupted, where):
-    client = loop.run_until_complete(connected(endpoint))
+    client = loop.run_until_complete(connect(endpoint))
     for step in steps():
         gets = [loop.create_task(client.kv.get("/none")) for _ in range(3)]
         all_of_them = loop.create_task(asyncio.wait(gets))
@@ -149,7 +149,7 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     endpoint, prefix, loop, client, contenders, until, has_come
 ):
     held = client.lock("k", ttl=60)
-    other = loop.run_until_complete(connected(endpoint, prefix))
+    other = loop.run_until_complete(connect(endpoint, prefix))
     task = loop.create_task(_lock(other))
     # The task needs some turns of the loop until it waits.
     for _ in range(3):
@@ -170,7 +170,7 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
 
 
 def test_program_exit_leaves_no_readable_inbox(endpoint, loop):
-    client = loop.run_until_complete(connected(endpoint))
+    client = loop.run_until_complete(connect(endpoint))
     mailbox = dispatch._state.mailboxes[id(loop)]()
     task = loop.create_task(client.kv.get("/none"))
     # A single turn of the loop, which sends the request. In a second one the answer could already be delivered.
@@ -189,7 +189,7 @@ def test_loops_that_come_and_go_leave_nothing_behind(endpoint):
     def descriptors():
         return len(list(Path("/proc/self/fd").iterdir()))
 
-    client = asyncio.run(connected(endpoint))
+    client = asyncio.run(connect(endpoint))
 
     async def get():
         return await client.kv.get("/none")
@@ -229,5 +229,5 @@ def test_a_loop_in_a_daemon_thread_is_not_woken_when_the_program_ends(script):
     assert (code, out) == (0, ""), err
 
 
-async def connected(endpoint, prefix="/go-core"):
+async def connect(endpoint, prefix="/go-core"):
     return await aio.Client(endpoint, prefix=prefix)

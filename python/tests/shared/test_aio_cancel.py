@@ -6,7 +6,7 @@ import pytest
 
 from gocore_etcd import Descriptor
 from gocore_etcd._internal.shared import call_async
-from support.helpers import ALL
+from support.helpers import RUN_ALL
 
 CALLS = {
     "locks": (lambda client: client.lock("k", ttl=60), "unlock"),
@@ -15,7 +15,7 @@ CALLS = {
 }
 """Where each of them writes its key, how it is acquired, and how it is released."""
 
-MOMENTS = 60 if ALL else 12
+MOMENTS = 60 if RUN_ALL else 12
 
 
 @pytest.fixture

@@ -31,7 +31,7 @@ def test_blocks_of_a_client_that_are_left_one_after_another_share_a_timeout(leav
     assert waited == pytest.approx([block_exit.TIMEOUT] * 5, abs=0.1)
 
 
-def caused(error, origin):
+def with_cause(error, origin):
     error.__cause__ = origin
     return error
 
@@ -40,7 +40,7 @@ def caused(error, origin):
     "replaced",
     [
         lambda error: error,
-        lambda error: caused(RuntimeError("the caller's own"), error),
+        lambda error: with_cause(RuntimeError("the caller's own"), error),
         lambda error: ExceptionGroup("of tasks", [error]),
     ],
 )

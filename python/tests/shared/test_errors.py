@@ -9,7 +9,7 @@ import gocore_etcd
 from gocore_etcd import ErrorKind, EtcdError, _native
 from gocore_etcd._errors import BY_KIND, from_native
 
-ALSO = {
+BUILTIN_BASES = {
     "InvalidArgument": ValueError,
     "NotFound": LookupError,
     "DeadlineExceeded": TimeoutError,
@@ -35,8 +35,8 @@ def test_error_kinds_are_those_of_the_core():
 def test_errors_keep_their_attributes_when_copied_and_pickled(number, name):
     error = from_native(number, "kv.get: it failed key=/k", "kv.get", "/k", True, True)
     error.add_note("a note")
-    assert isinstance(error, (EtcdError, ALSO.get(name, EtcdError)))
-    assert issubclass(type(error), ALSO.get(name, EtcdError))
+    assert isinstance(error, (EtcdError, BUILTIN_BASES.get(name, EtcdError)))
+    assert issubclass(type(error), BUILTIN_BASES.get(name, EtcdError))
     for each in (error, pickle.loads(pickle.dumps(error)), copy.copy(error)):
         assert str(each) == "kv.get: it failed key=/k"
         assert each.args == ("kv.get: it failed key=/k",)

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.exit_programs import HEAD, LEAVES, QUIET, SCENARIOS
+from support.exit_programs import CLOSING_SCENARIOS, HEAD, QUIET, SCENARIOS
 
 MAX_SECONDS = 30.0
 """How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
@@ -109,7 +109,7 @@ def test_atexit_functions_can_make_calls_until_the_clients_are_closed(script):
     assert (code, out.split()) == (0, ["early", "None", "late", "ClosedError", "new", "ClosedError"]), err
 
 
-@pytest.mark.parametrize("scenario", LEAVES)
+@pytest.mark.parametrize("scenario", CLOSING_SCENARIOS)
 def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, scenario):
     _, proxy = proxied
     head = f"""
@@ -122,7 +122,7 @@ def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, sc
             sys.stdin.readline()
         atexit.register(print, "ending", flush=True)
     """
-    with script.start(textwrap.dedent(head) + textwrap.dedent(LEAVES[scenario])) as process:
+    with script.start(textwrap.dedent(head) + textwrap.dedent(CLOSING_SCENARIOS[scenario])) as process:
         assert process.stdout.readline() == "held\n"
         proxy.hold()
         print(file=process.stdin, flush=True)

@@ -8,7 +8,7 @@ PATCHES = {
 }
 IMPORT = "import gocore_etcd; from gocore_etcd import Client"
 
-STORY = """
+SCENARIO = """
 import threading, time
 client = Client(ENDPOINT, prefix=PREFIX)
 assert client.kv.put("/greenlet", "a") > 0 and client.kv.get("/greenlet").value == b"a"
@@ -61,7 +61,7 @@ print("done")
 def test_a_call_of_a_greenlet_lets_the_others_run(script, other, package, first):
     imports = [PATCHES[package], IMPORT] if first == "the patch" else [IMPORT, PATCHES[package]]
     probe = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
-    code, out, err = script.run("\n".join([probe, *imports, STORY]), "-W", "ignore", within=120)
+    code, out, err = script.run("\n".join([probe, *imports, SCENARIO]), "-W", "ignore", within=120)
     if code == 77:
         pytest.skip(f"there is no {package} for this Python")
     assert (code, out.split()) == (0, ["limit", "done"]), err

@@ -14,23 +14,23 @@ from support.helpers import steps
 
 
 @pytest.fixture
-def scarce(monkeypatch):
+def thread_shortage(monkeypatch):
     """An event. While it is set, no further thread for handlers can be started. There is none before the test
     either."""
-    scarce, start = threading.Event(), threading.Thread.start
+    thread_shortage, start = threading.Event(), threading.Thread.start
 
     def start_if_there_is_one(thread):
-        if scarce.is_set() and thread.name == "gocore-etcd-handler":
+        if thread_shortage.is_set() and thread.name == "gocore-etcd-handler":
             raise RuntimeError("can't start new thread")
         start(thread)
 
     monkeypatch.setattr(threading.Thread, "start", start_if_there_is_one)
     monkeypatch.setattr(_pool, "_current", _pool.Pool())
-    return scarce
+    return thread_shortage
 
 
 @pytest.fixture
-def busy(client, scarce):
+def busy_handler(client, thread_shortage):
     """An event that ends a handler. Until then, the handler occupies the only thread."""
     runs, ends = threading.Event(), threading.Event()
 
@@ -40,48 +40,48 @@ def busy(client, scarce):
 
     with client.observe("busy", handler):
         assert runs.wait(60)
-        scarce.set()
+        thread_shortage.set()
         yield ends
         ends.set()
 
 
-def test_a_handler_without_a_thread_runs_when_another_has_ended(client, busy, caplog, until):
+def test_a_handler_without_a_thread_runs_when_another_has_ended(client, busy_handler, caplog, until):
     received = queue.SimpleQueue()
     with client.observe("k", received.put):
         until(lambda: "can't start new thread" in caplog.text, "the error")
         assert [record.levelname for record in caplog.records if record.name == "gocore_etcd"] == ["ERROR"]
         assert received.empty()
-        busy.set()
+        busy_handler.set()
         assert received.get(timeout=60) is None
         with client.campaign("k", "me") as leadership:
             assert received.get(timeout=60).token == leadership.token
 
 
-def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(client, scarce, busy, caplog, until):
+def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(client, thread_shortage, busy_handler, caplog, until):
     late, later = queue.SimpleQueue(), queue.SimpleQueue()
     with client.observe("k", late.put):
         until(lambda: "can't start new thread" in caplog.text, "the error")
-        scarce.clear()
+        thread_shortage.clear()
         with client.observe("l", later.put):
             assert late.get(timeout=60) is later.get(timeout=60) is None
-    assert not busy.is_set()
+    assert not busy_handler.is_set()
 
 
-def test_a_slow_handler_delays_no_other_after_threads_were_scarce(client, scarce, busy, caplog, until):
-    with client.observe("k", lambda _leader: busy.wait(60)):
+def test_a_slow_handler_delays_no_other_after_threads_were_scarce(client, thread_shortage, busy_handler, caplog, until):
+    with client.observe("k", lambda _leader: busy_handler.wait(60)):
         until(lambda: "can't start new thread" in caplog.text, "the error")
-        scarce.clear()
+        thread_shortage.clear()
         received = queue.SimpleQueue()
         with client.observe("l", received.put):
             assert received.get(timeout=60) is None
 
 
-def test_a_subscription_is_refused_if_no_thread_can_be_started(client, scarce):
+def test_a_subscription_is_refused_if_no_thread_can_be_started(client, thread_shortage):
     received = queue.SimpleQueue()
-    scarce.set()
+    thread_shortage.set()
     with pytest.raises(RuntimeError, match="can't start new thread"):
         client.observe("k", received.put)
-    scarce.clear()
+    thread_shortage.clear()
     with client.observe("k", received.put):
         assert received.get(timeout=60) is None
 
@@ -185,11 +185,11 @@ def test_a_burst_of_handlers_starts_a_few_dozen_threads(full_pool):
     assert full_pool._threads == _pool.MAX_EAGER_THREADS
 
 
-def test_a_loss_is_reported_while_other_handlers_are_queued(client, full_pool, steal):
+def test_a_loss_is_reported_while_other_handlers_are_queued(client, full_pool, delete_owner_key):
     lost, states = threading.Event(), queue.SimpleQueue()
     lock = client.lock("k")
     lock.on_lost(lost.set)
-    steal(lock)
+    delete_owner_key(lock)
     assert lost.wait(60)
     with client.candidacy("k", "me", handler=states.put):
         while not isinstance(states.get(timeout=60), Leading):

@@ -60,9 +60,9 @@ def test_a_wait_that_times_out_leaves_the_queue(client, other, take, until):
 
 
 @each_api_and_kind
-def test_a_block_of_a_lost_one_raises_with_the_exception_of_the_body_as_context(client, take, steal):
+def test_a_block_of_a_lost_one_raises_with_the_exception_of_the_body_as_context(client, take, delete_owner_key):
     with pytest.raises(LostError, match=r"(lock\.unlock|election\.resign).*key=") as caught, take(client) as held:
-        steal(held)
+        delete_owner_key(held)
         assert held.wait_lost(timeout=60)
         raise ZeroDivisionError
     assert isinstance(caught.value.__context__, ZeroDivisionError)
@@ -97,7 +97,7 @@ def test_wait_lost_returns_whether_it_has_ended(client, take):
 
 
 @each_api_and_kind
-def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpoint, take, steal):
+def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpoint, take, delete_owner_key):
     received, unwanted = queue.SimpleQueue(), []
     released = take(client)
     released.on_lost(lambda: unwanted.append("released"))
@@ -111,7 +111,7 @@ def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpo
     assert held.loss_reason is None
     held.on_lost(lambda: received.put(held.loss_reason))
     held.on_lost(lambda: unwanted.append("cancelled")).cancel()
-    steal(held)
+    delete_owner_key(held)
     assert received.get(timeout=60) is LossReason.DELETED
     held.on_lost(lambda: received.put("late"))
     assert received.get(timeout=60) == "late"
@@ -119,7 +119,7 @@ def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpo
 
 
 @each_api_and_kind
-def test_guarded_writes_succeed_only_while_it_is_held(client, take, steal):
+def test_guarded_writes_succeed_only_while_it_is_held(client, take, delete_owner_key):
     key, held = client.key("x"), take(client)
     lease = contenders(client, held)[0].lease
     assert held.put(key, b"1", lease=lease) > held.token
@@ -130,7 +130,7 @@ def test_guarded_writes_succeed_only_while_it_is_held(client, take, steal):
         held.put(key, b"2", lease=-1)
     for guard in (held, held.guard()):
         assert client.kv.txn(then=[Op.put(key, b"3")], guard=guard).succeeded
-    steal(held)
+    delete_owner_key(held)
     # etcd decides this, whatever the client already knows.
     for guard in (held, held.guard()):
         with pytest.raises(LostError, match=key):

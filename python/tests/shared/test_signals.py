@@ -11,9 +11,9 @@ import pytest
 
 from gocore_etcd import EtcdError, MalformedError
 from gocore_etcd._internal.shared import threads
-from support.helpers import ALL
+from support.helpers import RUN_ALL
 
-MOMENTS = 30 if ALL else 12
+MOMENTS = 30 if RUN_ALL else 12
 WAIT_TIMEOUT = 10.0
 """How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
 

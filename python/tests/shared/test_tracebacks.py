@@ -32,15 +32,15 @@ class NumberOrText:
     value: int | str = 0
 
 
-def leave_a_lost_lock(client, steal):
+def leave_a_lost_lock(client, delete_owner_key):
     with client.lock("k", ttl=10) as lock:
-        steal(lock)
+        delete_owner_key(lock)
         lock.wait_lost()
 
 
-def unlock_a_lost_lock(client, steal):
+def unlock_a_lost_lock(client, delete_owner_key):
     lock = client.lock("k", ttl=10)
-    steal(lock)
+    delete_owner_key(lock)
     lock.wait_lost()
     lock.unlock()
 
@@ -88,14 +88,14 @@ def give_defaults_of_the_second_of_two_types(_client, _):
     ],
     ids=lambda call: call.__name__,
 )
-def test_an_exception_that_was_handled_keeps_nothing_alive(client, steal, tmp_path, monkeypatch, call):
+def test_an_exception_that_was_handled_keeps_nothing_alive(client, delete_owner_key, tmp_path, monkeypatch, call):
     monkeypatch.chdir(tmp_path)
     references = []
 
     def hold_and_call():
         held = Held()
         references.append(weakref.ref(held))
-        call(client, steal)
+        call(client, delete_owner_key)
 
     gc.disable()
     try:

@@ -13,14 +13,14 @@ from gocore_etcd import _native
 from gocore_etcd._internal.lock import calls as lock
 from gocore_etcd._internal.shared import call as _call
 from gocore_etcd._internal.shared import dispatch, held
-from support.helpers import ALL, steps
+from support.helpers import RUN_ALL, steps
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
-OURS = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, held)}
+TRACED_FILES = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, held)}
 TTL = 30 * 10**9
 """In nanoseconds."""
-HAND_OVERS = 1000 if ALL else 200
+HANDOVERS = 1000 if RUN_ALL else 200
 """How many calls stop waiting in native code at about the time of their answer."""
 
 
@@ -31,7 +31,7 @@ def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
     monkeypatch.setattr(_call, "NATIVE_WAIT_NS", native_wait_ns)
     for step in steps():
         # The lock must be released although `kept` refers to the traceback, and so to the operation in flight.
-        lock, kept = interrupted(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in OURS)
+        lock, kept = interrupted(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES)
         if lock is not None:
             lock.unlock()
             break
@@ -71,17 +71,17 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
         # after.
         longest = 2 * sorted(get() for _ in range(51))[25]
         monkeypatch.setattr(dispatch.State, "post", count)
-        for number in range(HAND_OVERS):
-            monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HAND_OVERS)
+        for number in range(HANDOVERS):
+            monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HANDOVERS)
             get()
 
     # On a thread, because a lost answer would block forever.
     thread = threading.Thread(target=call, daemon=True)
     thread.start()
     thread.join(2 * WAIT_TIMEOUT)
-    assert seen == [b"v"] * (51 + HAND_OVERS)
+    assert seen == [b"v"] * (51 + HANDOVERS)
     assert dispatch._state.waiting == waiting
-    assert 0 < len(handed_over) < HAND_OVERS, "some were handed over, and others were not"
+    assert 0 < len(handed_over) < HANDOVERS, "some were handed over, and others were not"
 
 
 def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, monkeypatch):
@@ -93,7 +93,7 @@ def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, mo
             assert received.get(timeout=WAIT_TIMEOUT).identity == "me"
 
 
-def started(start):
+def start_operation(start):
     """Start an operation as a blocking call does, but without waiting. Repeat if the answer arrives at once."""
     while dispatch.begin("test").queue.wait(operation := start(), 0) is not None:
         pass
@@ -102,7 +102,7 @@ def started(start):
 
 def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, contenders):
     operation, waiter = (
-        started(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
+        start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
         _call.LockWaiter(),
     )
     until(lambda: len(contenders("k")) == 1)
@@ -129,7 +129,7 @@ def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(cl
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
 def test_a_lock_without_a_waiter_is_released(client, until, contenders, ends):
-    operation = started(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
+    operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
     until(lambda: len(contenders("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")

@@ -24,7 +24,7 @@ class Settings:
     ratio: float = 1.0
 
 
-class Place:
+class ConfigDir:
     """A directory with the file of a configuration."""
 
     def __init__(self, directory):

@@ -25,7 +25,7 @@ class LoopThread:
 
     def __enter__(self):
         started = threading.Event()
-        self._thread = threading.Thread(target=asyncio.run, args=[self._live(started)])
+        self._thread = threading.Thread(target=asyncio.run, args=[self._run_until_exit(started)])
         self._thread.start()
         started.wait()
         return self
@@ -34,15 +34,15 @@ class LoopThread:
         self._loop.call_soon_threadsafe(self._ended.set)
         self._thread.join()
 
-    async def _live(self, started):
+    async def _run_until_exit(self, started):
         self._loop, self._ended = asyncio.get_running_loop(), asyncio.Event()
         started.set()
         await self._ended.wait()
 
     def call(self, function, *args, **kwargs):
         """Call a function of the asyncio API, and return its result, which is awaited if necessary."""
-        args = [self._given(each) for each in args]
-        kwargs = {name: each if name in PLAIN else self._given(each) for name, each in kwargs.items()}
+        args = [self._adapt_argument(each) for each in args]
+        kwargs = {name: each if name in PLAIN else self._adapt_argument(each) for name, each in kwargs.items()}
 
         async def run():
             result = function(*args, **kwargs)
@@ -57,11 +57,11 @@ class LoopThread:
         is_ours = type(value).__module__.startswith("gocore_etcd.aio") or isinstance(value, Subscription)
         return BlockingProxy(self, value) if is_ours or inspect.ismodule(value) else value
 
-    def _given(self, value):
+    def _adapt_argument(self, value):
         if isinstance(value, BlockingProxy):
             return value._target
         if isinstance(value, list):
-            return [self._given(each) for each in value]
+            return [self._adapt_argument(each) for each in value]
         if not inspect.isroutine(value):
             return value
 

@@ -2,7 +2,7 @@
 
 HEAD = """
 import gocore_etcd, logging, threading, time, os
-# What the core says, of an etcd that is slow for instance, is not about the end.
+# The core's log messages, for instance about a slow etcd, have nothing to do with the exit.
 logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
 from gocore_etcd import Client, Connected, Range
 client = Client(ENDPOINT, prefix=PREFIX)
@@ -186,7 +186,7 @@ SCENARIOS = {
 QUIET = {"daemon threads that have just begun to wait", "non-daemon threads that go on after main"}
 """The scenarios that must print nothing to stderr, because the program has done nothing wrong."""
 
-LEAVES = {
+CLOSING_SCENARIOS = {
     "a client collected on return of main": """
         def main():
             client = Client(PROXY, prefix=PREFIX)

@@ -17,13 +17,13 @@ from pathlib import Path
 
 import gocore_etcd
 
-ALL = "GOCORE_ETCD_ALL" in os.environ
+RUN_ALL = "GOCORE_ETCD_ALL" in os.environ
 """Whether to run what is left out by default."""
 
 
 def steps():
     """Count the bytecodes before which a call is interrupted: by default every third."""
-    return itertools.count(step=1 if ALL else 3)
+    return itertools.count(step=1 if RUN_ALL else 3)
 
 
 def enable_auth(endpoint, user, password, prefix):
@@ -76,8 +76,8 @@ def reserved_port():
     return port
 
 
-def block(page, title):
-    """Return the first block of a section of a page below docs/."""
+def doc_code_block(page, title):
+    """Return the first code block of a section of a page below docs/."""
     pages = Path(__file__).parents[3] / "docs"
     section = re.split(r"^## ", (pages / page).read_text(), flags=re.MULTILINE)
     (found,) = (text for text in section if text.startswith(f"{title}\n"))

@@ -44,8 +44,8 @@ def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all
         writing = asyncio.create_task(write())
         while wanted is None or len(values) < wanted:
             try:
-                limit = random.choice([0, 0.00005, 0.0003, 0.001])  # noqa: S311
-                update = await asyncio.wait_for(anext(watch), limit)
+                timeout = random.choice([0, 0.00005, 0.0003, 0.001])  # noqa: S311
+                update = await asyncio.wait_for(anext(watch), timeout)
             except TimeoutError:
                 cancelled += 1
                 continue

@@ -22,7 +22,7 @@ def call_reporting(handler: Callable[[T, T], object], manager: weakref.ref[Confi
     """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again."""
 
     @contextmanager
-    def reported() -> Generator[None, None, None]:
+    def report_errors() -> Generator[None, None, None]:
         try:
             yield
         except BaseException as error:
@@ -30,13 +30,13 @@ def call_reporting(handler: Callable[[T, T], object], manager: weakref.ref[Confi
                 native.handler_failed(describe(error))
             raise
 
-    async def awaited(result: Awaitable[object]) -> None:
-        with reported():
+    async def await_and_report(result: Awaitable[object]) -> None:
+        with report_errors():
             await result
 
-    with reported():
+    with report_errors():
         result = handler(old, new)
-    return awaited(result) if inspect.isawaitable(result) else result
+    return await_and_report(result) if inspect.isawaitable(result) else result
 
 
 def _is_cancellation(error: BaseException) -> bool:

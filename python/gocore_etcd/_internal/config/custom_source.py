@@ -14,7 +14,7 @@ from gocore_etcd._internal.config.settings import reason
 from gocore_etcd._internal.config.source import SourceBase
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import IN_THREAD, Subscription
 from gocore_etcd._internal.shared.log import emit
@@ -76,8 +76,8 @@ class CustomSource(ABC):
 
     def notify(self) -> None:
         """Make the watches of this source load it now, not at the end of their ``poll_interval``. Never waits."""
-        for served in list(_source_runners.get(id(self), ())):
-            served.notifier.notify()
+        for runner in list(_source_runners.get(id(self), ())):
+            runner.notifier.notify()
 
 
 _source_runners: Final[dict[int, weakref.WeakSet[SourceRunner]]] = {}
@@ -93,7 +93,7 @@ class SourceRunner:
         """The event loop that runs the source's ``async def`` methods."""
         # A subclass of FileSource is loaded again when its file changes.
         trigger = source._native if isinstance(source, SourceBase) else None  # noqa: SLF001
-        name = getattr(source, "name", "") or (type(source).__name__ if trigger is None else trigger.place)
+        name = getattr(source, "name", "") or (type(source).__name__ if trigger is None else trigger.location)
         save = getattr(type(source), "save", None)
         lifetime.start_threads(_OP)
         native, requests, self.notifier = _native.config_custom_source(
@@ -104,7 +104,7 @@ class SourceRunner:
             trigger,
         )
         self._native: _native.ConfigSource | None = native
-        Subscription(Events(None, _OP, lambda: requests, same), self._answer, IN_THREAD).begin()
+        Subscription(Events(None, _OP, lambda: requests, keep_result), self._serve, IN_THREAD).begin()
         _source_runners.setdefault(id(source), weakref.WeakSet()).add(self)
         weakref.finalize(self, _forget, id(source)).atexit = False
 
@@ -114,12 +114,12 @@ class SourceRunner:
         assert native is not None  # noqa: S101 - it is taken once
         return native
 
-    def _answer(self, request: _native.ConfigRequest) -> None:
+    def _serve(self, request: _native.ConfigRequest) -> None:
         if request.is_abandoned():
             return
         document = request.document
         try:
-            answer = self._awaited(self._source.load() if document is None else self._save(document))
+            answer = self._await_result(self._source.load() if document is None else self._save(document))
             if document is not None:
                 request.reply(document)
             elif answer is None:
@@ -137,18 +137,18 @@ class SourceRunner:
             raise ReadOnlyError(why, op="config.save")
         return source.save(document)
 
-    def _awaited(self, answer: object) -> Any:
+    def _await_result(self, answer: object) -> Any:
         if not inspect.isawaitable(answer):
             return answer
         import asyncio  # noqa: PLC0415 - blocking programs do not need it
 
-        limit = _duration(self._source, "request_timeout") / 1e9 or CustomSource.request_timeout
-        limited = asyncio.wait_for(answer, float(limit))  # type: ignore[arg-type]
+        timeout = _duration(self._source, "request_timeout") / 1e9 or CustomSource.request_timeout
+        with_timeout = asyncio.wait_for(answer, float(timeout))  # type: ignore[arg-type]
         loop = self.loop
         if loop is None or not loop.is_running():
-            return asyncio.run(limited)
+            return asyncio.run(with_timeout)
         # This wait needs its own timeout, because the loop may end meanwhile.
-        return asyncio.run_coroutine_threadsafe(limited, loop).result(float(limit))  # type: ignore[arg-type]
+        return asyncio.run_coroutine_threadsafe(with_timeout, loop).result(float(timeout))  # type: ignore[arg-type]
 
 
 def is_custom(argument: str, source: object) -> bool:

@@ -7,7 +7,7 @@ import typing
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
-from gocore_etcd._internal.config.plain import dumped, key_of
+from gocore_etcd._internal.config.plain import dump_model, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -95,7 +95,7 @@ def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
 def own_values(kind: Any) -> dict[str, Any]:
     """Return the values that a class of pydantic-settings reads from its sources, by their keys."""
     given = _from_own_sources(kind, [field for field in fields(kind) if field.is_required])
-    values: dict[str, Any] = {} if given is None else dumped(given, exclude_unset=True)
+    values: dict[str, Any] = {} if given is None else dump_model(given, exclude_unset=True)
     return values
 
 
@@ -113,13 +113,13 @@ def _from_own_sources(kind: Any, required: list[Field]) -> Any:
     return None
 
 
-def without(values: dict[str, Any], paths: list[list[str]]) -> dict[str, Any]:
+def without_paths(values: dict[str, Any], paths: list[list[str]]) -> dict[str, Any]:
     """Return nested dicts without the values at these paths, and without the dicts that had no others."""
     kept = {}
     for key, value in values.items():
         below = [path[1:] for path in paths if path[0] == key]
         if not below:
             kept[key] = value
-        elif [] not in below and isinstance(value, dict) and (rest := without(value, below)):
+        elif [] not in below and isinstance(value, dict) and (rest := without_paths(value, below)):
             kept[key] = rest
     return kept

@@ -13,17 +13,17 @@ from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.config.change_handler import call_reporting
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import secret_keys
-from gocore_etcd._internal.config.settings import Form
-from gocore_etcd._internal.config.steps import Active, ManagerSteps, Steps
+from gocore_etcd._internal.config.settings import SettingsConverter
+from gocore_etcd._internal.config.steps import ActiveSettings, ManagerSteps, Steps
 from gocore_etcd._internal.config.variants import Variant, variants
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, is_async
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import Document
-from gocore_etcd._time import Remaining, request_timeout_ns
+from gocore_etcd._time import RemainingTimeout, request_timeout_ns
 
 if TYPE_CHECKING:
     import argparse
@@ -103,28 +103,28 @@ class ManagerBase(ManagerSteps[T]):
         self._name = string(_OP, "name", name)
         self._validate = validate
         self._source_runners: list[SourceRunner] = []
-        self._form: Form[T] = Form(_OP, defaults)
+        self._converter: SettingsConverter[T] = SettingsConverter(_OP, defaults)
         setup = _Setup(
             name=name,
             path=os.fspath(path or ""),
-            defaults=self._form.defaults,
+            defaults=self._converter.defaults,
             source=None if source is None else self._native_of("source", source),
             overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
             overrides=overrides if isinstance(overrides, Document) else Document(overrides),
             environment=environment,
             environment_prefix=environment_prefix and string(_OP, "environment_prefix", environment_prefix),
-            is_typed=self._form.is_typed,
+            is_typed=self._converter.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
-            public_defaults=self._form.public_defaults(),
+            public_defaults=self._converter.public_defaults(),
             save_defaults=save_defaults,
-            required=self._form.required,
-            secret_keys=sorted(secret_keys(type(self._form.initial), set())),
-            variants=variants(self._form.initial),
+            required=self._converter.required,
+            secret_keys=sorted(secret_keys(type(self._converter.initial), set())),
+            variants=variants(self._converter.initial),
         )
-        is_complete = not self._form.required
-        settings = self._form.settings(self._form.defaults) if is_complete else self._form.initial
-        active = Active(self._form.defaults, settings, is_complete)
+        is_complete = not self._converter.required
+        settings = self._converter.settings(self._converter.defaults) if is_complete else self._converter.initial
+        active = ActiveSettings(self._converter.defaults, settings, is_complete)
         lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, active)
         # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
@@ -144,7 +144,7 @@ class ManagerBase(ManagerSteps[T]):
         """
         from gocore_etcd._internal.config.flags import add_flags  # noqa: PLC0415 - only programs with flags need argparse
 
-        add_flags(parser, self._native, self._form.descriptions(), self._form.secrets())
+        add_flags(parser, self._native, self._converter.descriptions(), self._converter.secrets())
 
     @property
     def last_error(self) -> EtcdError | None:
@@ -165,7 +165,7 @@ class ManagerBase(ManagerSteps[T]):
         return age
 
     def on_change(self, handler: Callable[[T, T], object]) -> Subscription:
-        """Call ``handler(old, new)`` whenever other settings come into force, no matter who has read or written them.
+        """Call ``handler(old, new)`` whenever other settings become active, no matter who has read or written them.
 
         The blocking API calls it on a daemon thread, asyncio in the running loop, where it may be ``async def``. The
         calls come one at a time and in order. If a handler raises, the settings stay active and other handlers are
@@ -180,20 +180,20 @@ class ManagerBase(ManagerSteps[T]):
         """Call ``handler(error)`` for each problem that occurs while the sources are watched.
 
         A problem is a source that cannot be read, settings that were refused, or an exception in a change handler. The
-        settings active stay. The handler is called like those of :meth:`on_change`, but not for errors that
+        active settings stay. The handler is called like those of :meth:`on_change`, but not for errors that
         :meth:`read` and :meth:`write` raise.
         """
         return self._subscribe("config.on_error", _native.config_problems, handler, _exception)
 
     def stop_watch(self) -> None:
-        """Stop the watch of :meth:`start_watch`. Never waits: a change that is being read may still come into force."""
+        """Stop the watch of :meth:`start_watch`. Never waits: a change that is being read may still become active."""
         self._watch(None)
 
     def reset(self) -> None:
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
-        self._form.like = self._form.initial
+        self._converter.template = self._converter.initial
         self._restore()
 
     def __repr__(self) -> str:
@@ -218,7 +218,7 @@ class ManagerBase(ManagerSteps[T]):
     def _start_watch_steps(self, timeout: Timeout) -> Steps[None]:
         problem = None
         try:
-            left = Remaining(request_timeout_ns("config.read", timeout))
+            left = RemainingTimeout(request_timeout_ns("config.read", timeout))
             yield from self._read(left, watches=True, waits=timeout is None)
         except EtcdError as error:
             if not error.retryable:
@@ -228,7 +228,7 @@ class ManagerBase(ManagerSteps[T]):
                 # The timeout of the whole call expired, not the timeout of a single request.
                 error.args = (f"{error}: {_STILL_WATCHED}",)
         native = self._native
-        candidates = Events(self, "config.watch", lambda: _native.config_follow(native), same)
+        candidates = Events(self, "config.watch", lambda: _native.config_follow(native), keep_result)
         watching = Subscription(candidates, self._follow, self._runner())
         self._watch(watching)
         watching.begin()
@@ -260,7 +260,7 @@ class ManagerBase(ManagerSteps[T]):
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 
 
-def _settings(change: tuple[Active[T], Active[T]]) -> tuple[T, T]:
+def _settings(change: tuple[ActiveSettings[T], ActiveSettings[T]]) -> tuple[T, T]:
     old, new = change
     return (old if old.is_complete else new).settings, new.settings
 

@@ -18,7 +18,7 @@ from decimal import Decimal
 from pathlib import PurePath
 from typing import Annotated, Any, Final, Literal, TypeAlias, Union
 
-from gocore_etcd._internal.config.notation import parsed
+from gocore_etcd._internal.config.notation import parse_value
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar
 from gocore_etcd._internal.shared.log import emit
 
@@ -33,14 +33,14 @@ def fold(name: str) -> str:
     return name.lower().replace("_", "").replace("-", "")
 
 
-def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
+def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     """Return a value of a document with the names that its possible types expect, and with exact decimals."""
     kinds = list(_members(kinds))
     if isinstance(value, list):
-        return [fitted(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
+        return [match_fields(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
     if isinstance(value, RawScalar) and _is_decimal(kinds, value.value):
         # pydantic would convert the float, which has lost digits.
-        exact = parsed(Decimal, value.text)
+        exact = parse_value(Decimal, value.text)
         return value if exact is None else exact
     if not isinstance(value, RawMap):
         return value
@@ -50,13 +50,13 @@ def fitted(kinds: Kinds, value: Any, path: str = "") -> Any:
         for key, entry in value.items():
             name = key if key in fields else names.get(fold(key), key)
             name = key if name in value else name
-            entries[name] = fitted(fields.get(name, []), entry, join(path, name))
+            entries[name] = match_fields(fields.get(name, []), entry, join(path, name))
         if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
             _use_aliases(models[0], entries)
     else:
         below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
-        for key, entry in joined(value, Shape.of(below), path):
-            entries[key] = fitted(below, entry, join(path, key))
+        for key, entry in join_dotted_keys(value, Shape.of(below), path):
+            entries[key] = match_fields(below, entry, join(path, key))
     return RawMap(entries, value.from_dots, value.is_cleared)
 
 
@@ -120,16 +120,16 @@ class Shape:
 
     def fits(self, value: Any) -> bool:
         """Whether a value is a map with one of the fields, or contains only such maps."""
-        return isinstance(value, RawMap) and (any(self.has(*entry) for entry in value.items()) or self.is_below(value))
+        return isinstance(value, RawMap) and (any(self.has(*entry) for entry in value.items()) or self.is_name_segment(value))
 
-    def is_below(self, value: RawMap) -> bool:
+    def is_name_segment(self, value: RawMap) -> bool:
         """Whether a map is only a segment of dotted names: it has none of the fields, but all maps in it fit."""
         return (
             bool(value) and not any(self.has(*entry) for entry in value.items()) and all(map(self.fits, value.values()))
         )
 
 
-def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[str, Any]]:
+def join_dotted_keys(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[str, Any]]:
     """Yield the entries of a dict, whose values have this shape. Keys that were split at dots are joined again.
 
     Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
@@ -137,8 +137,8 @@ def joined(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[s
     for key, value in entries.items():
         if not shape.names or not isinstance(value, RawMap) or not value.from_dots:
             yield key, value
-        elif shape.is_below(value):
-            yield from joined({f"{key}.{name}": below for name, below in value.items()}, shape, path)
+        elif shape.is_name_segment(value):
+            yield from join_dotted_keys({f"{key}.{name}": below for name, below in value.items()}, shape, path)
         else:
             has_field = any(shape.has(*entry) for entry in value.items())
             for name, below in value.items():

@@ -32,7 +32,7 @@ NOTATIONS: Final[dict[type, tuple[Callable[[str], Any], str]]] = {
 """How each type is read, and what errors call it."""
 
 
-def parsed(kind: type, text: str) -> Any:
+def parse_value(kind: type, text: str) -> Any:
     """Return the value that a string stands for, or None. Parse errors are dropped: they contain the string."""
     try:
         return NOTATIONS[kind][0](text)
@@ -40,7 +40,7 @@ def parsed(kind: type, text: str) -> Any:
         return None
 
 
-def formatted(value: object) -> str | None:
+def format_value(value: object) -> str | None:
     """Return the string for a value; None if it has none of these types."""
     if isinstance(value, timedelta):
         return config_format_duration(value // _MICROSECOND * 1000)

@@ -10,7 +10,7 @@ from collections.abc import Set as AbstractSet
 from datetime import timedelta
 from typing import Any, ClassVar, Protocol, TypeAlias
 
-from gocore_etcd._internal.config.notation import formatted
+from gocore_etcd._internal.config.notation import format_value
 
 
 class Dataclass(Protocol):
@@ -40,17 +40,17 @@ def plain(value: object, path: str) -> object:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value) if field.init}
     if hasattr(type(value), "model_dump"):
-        return dumped(value)
+        return dump_model(value)
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     if isinstance(value, AbstractSet):
         return sorted(value, key=repr)
-    if (string := formatted(value)) is not None:
+    if (string := format_value(value)) is not None:
         return string
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
 
 
-def public(value: Any) -> Any:
+def public_part(value: Any) -> Any:
     """Return the part of the defaults that may be saved for all processes.
 
     That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
@@ -58,7 +58,7 @@ def public(value: Any) -> Any:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return _without_secrets(plain(value, ""))
     if hasattr(type(value), "model_dump"):
-        return dumped(value, secrets=False, exclude=_local(value) or None)
+        return dump_model(value, secrets=False, exclude=_environment_fields(value) or None)
     return _without_secrets(value) if isinstance(value, Mapping) else value
 
 
@@ -68,13 +68,13 @@ def key_of(name: str, info: Any) -> str:
     return key
 
 
-def _local(value: Any) -> Any:
+def _environment_fields(value: Any) -> Any:
     """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
     if isinstance(value, list | tuple | set | frozenset):
         # A list is one value.
-        return any(map(_local, value))
+        return any(map(_environment_fields, value))
     entries = _entries(value)
-    local = {key: below for key, entry in entries.items() if (below := _local(entry))}
+    local = {key: below for key, entry in entries.items() if (below := _environment_fields(entry))}
     if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute others from it.
         local |= {name: True for name, entry in entries.items() if not _has_class_default(value, name, entry)}
@@ -89,13 +89,13 @@ def _has_class_default(model: Any, name: str, value: object) -> bool:
 
 
 def _without_secrets(entries: Any) -> Any:
-    return {key: public(value) for key, value in entries.items() if not _is_secret(value)}
+    return {key: public_part(value) for key, value in entries.items() if not _is_secret(value)}
 
 
 def _is_secret(value: Any) -> bool:
     if isinstance(value, list | tuple | set):
         # A list is one value.
-        return any(hasattr(part, "get_secret_value") for part in parts(value)) or _local(value)
+        return any(hasattr(part, "get_secret_value") for part in parts(value)) or _environment_fields(value)
     return hasattr(value, "get_secret_value")
 
 
@@ -117,25 +117,25 @@ def _entries(value: Any) -> dict[Any, Any]:
     return {}
 
 
-def dumped(model: Any, *, secrets: bool = True, **options: Any) -> Any:
+def dump_model(model: Any, *, secrets: bool = True, **options: Any) -> Any:
     """Convert a pydantic model to values from which it can be read again, so without computed fields."""
     from pydantic_core import to_jsonable_python  # noqa: PLC0415 - installed wherever there are pydantic models
 
     values = model.model_dump(round_trip=True, by_alias=True, **options)
-    return to_jsonable_python(_ready(values if secrets else _without_secrets(values)))
+    return to_jsonable_python(_prepare_for_json(values if secrets else _without_secrets(values)))
 
 
-def _ready(dumped: Any) -> Any:
+def _prepare_for_json(value: Any) -> Any:
     """Convert what pydantic would convert wrongly.
 
     It masks secrets, orders sets arbitrarily, and writes durations in ISO 8601, which Go cannot read.
     """
-    if isinstance(dumped, timedelta):
-        return formatted(dumped)
-    if isinstance(dumped, dict):
-        return {key: _ready(value) for key, value in dumped.items()}
-    if isinstance(dumped, set | frozenset):
-        return sorted(map(_ready, dumped), key=repr)
-    if isinstance(dumped, list | tuple):
-        return list(map(_ready, dumped))
-    return _ready(dumped.get_secret_value()) if hasattr(dumped, "get_secret_value") else dumped
+    if isinstance(value, timedelta):
+        return format_value(value)
+    if isinstance(value, dict):
+        return {key: _prepare_for_json(item) for key, item in value.items()}
+    if isinstance(value, set | frozenset):
+        return sorted(map(_prepare_for_json, value), key=repr)
+    if isinstance(value, list | tuple):
+        return list(map(_prepare_for_json, value))
+    return _prepare_for_json(value.get_secret_value()) if hasattr(value, "get_secret_value") else value

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, Final
 
-from gocore_etcd._internal.config.names import fitted, fold
-from gocore_etcd._internal.config.notation import parsed
-from gocore_etcd._internal.config.plain import dumped, key_of
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, bare
+from gocore_etcd._internal.config.names import fold, match_fields
+from gocore_etcd._internal.config.notation import parse_value
+from gocore_etcd._internal.config.plain import dump_model, key_of
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
 from gocore_etcd._native import Document
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
@@ -24,19 +24,19 @@ _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_"
 _NEEDS_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
 
 
-def validated(kind: Any, written: Any, options: dict[str, Any]) -> Any:
+def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
     """Return the model that a document contains.
 
     Args:
         kind: the class of the model.
-        written: the document, in the types of ``written.py``.
+        raw: the document, in the types of ``raw_value.py``.
         options: further arguments of ``model_validate``.
 
     Raises:
         ValueError: it does not fit. pydantic's own error contains values.
 
     """
-    values, joined = fitted([kind], written), dict[str, str]()
+    values, joined = match_fields([kind], raw), dict[str, str]()
     while True:
         try:
             model = kind.model_validate(_plain(values), **options)
@@ -57,41 +57,41 @@ def validated(kind: Any, written: Any, options: dict[str, Any]) -> Any:
     return model
 
 
-def add_excluded(written: Any, like: Any) -> None:
-    """Add the values of ``like`` that its models do not write (``exclude=True``), unless the document has others."""
-    if isinstance(written, list) and isinstance(like, list | tuple):
-        models = [(dumped(item), item) for item in like if hasattr(type(item), "model_fields")]
-        for item in written if models else ():
+def add_excluded(raw: Any, template: Any) -> None:
+    """Add the values of ``template`` that its models do not write (``exclude=True``), unless the document has others."""
+    if isinstance(raw, list) and isinstance(template, list | tuple):
+        models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
+        for item in raw if models else ():
             values = _plain(item)
             add_excluded(item, next((model for known, model in models if known == values), None))
-    elif isinstance(written, RawMap) and isinstance(like, Mapping):
-        for key, entry in like.items():
-            add_excluded(written.get(key), entry)
-    elif dataclasses.is_dataclass(like):
-        add_excluded(written, {field.name: getattr(like, field.name, None) for field in dataclasses.fields(like)})
-    elif isinstance(written, RawMap):
-        for name, info in getattr(type(like), "model_fields", {}).items():
+    elif isinstance(raw, RawMap) and isinstance(template, Mapping):
+        for key, entry in template.items():
+            add_excluded(raw.get(key), entry)
+    elif dataclasses.is_dataclass(template):
+        add_excluded(raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)})
+    elif isinstance(raw, RawMap):
+        for name, info in getattr(type(template), "model_fields", {}).items():
             key = key_of(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded(written.get(key), getattr(like, name))
-            elif not {fold(key), fold(name)} & set(map(fold, written)):
-                written[key] = getattr(like, name)
+                add_excluded(raw.get(key), getattr(template, name))
+            elif not {fold(key), fold(name)} & set(map(fold, raw)):
+                raw[key] = getattr(template, name)
 
 
-def _plain(written: Any) -> Any:
-    if isinstance(written, RawMap):
-        return None if written.is_cleared else {key: _plain(value) for key, value in written.items()}
-    if isinstance(written, list):
-        return list(map(_plain, written))
-    return bare(written)
+def _plain(raw: Any) -> Any:
+    if isinstance(raw, RawMap):
+        return None if raw.is_cleared else {key: _plain(value) for key, value in raw.items()}
+    if isinstance(raw, list):
+        return list(map(_plain, raw))
+    return unwrap(raw)
 
 
 def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> bool:
     """Replace a value that the model has refused, if it can be read in another way. Return whether it was."""
-    problem, place = detail["type"], detail["loc"]
+    problem, location = detail["type"], detail["loc"]
     if problem == "union_tag_invalid":
-        problem, place = "literal_error", (*place, detail["ctx"]["discriminator"].strip("'"))
-    above, key, path = _find(values, place)
+        problem, location = "literal_error", (*location, detail["ctx"]["discriminator"].strip("'"))
+    above, key, path = _find(values, location)
     value = above[key] if path else None
     if isinstance(value, RawMap) and value.is_cleared:
         # The field must not be None, so the value of the lower layers stays.
@@ -117,16 +117,16 @@ def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> boo
 
 def _duration(value: Any) -> timedelta | None:
     """Return the duration if the value is one in Go's notation."""
-    found = bare(value)
-    return parsed(timedelta, found) if isinstance(found, str) else None
+    found = unwrap(value)
+    return parse_value(timedelta, found) if isinstance(found, str) else None
 
 
-def _find(values: Any, place: tuple[int | str, ...]) -> tuple[Any, Any, list[str]]:
-    """Find the value at the place of an error. Return what contains it, its key there, and its path."""
+def _find(values: Any, location: tuple[int | str, ...]) -> tuple[Any, Any, list[str]]:
+    """Find the value at the location of an error. Return what contains it, its key there, and its path."""
     above: Any = None
     key: Any = None
     path: list[str] = []
-    for part in place:
+    for part in location:
         below = above[key] if path else values
         is_there = part in below if isinstance(below, dict) else isinstance(below, list) and isinstance(part, int)
         # The location also contains the names of union members, which are not keys and are skipped.

@@ -42,7 +42,7 @@ class RawMap(dict[str, Any]):
         self.is_cleared = is_cleared
 
 
-def bare(value: Any) -> Any:
+def unwrap(value: Any) -> Any:
     """Return a value without its source text. The content of a list or dict stays as it is."""
     if isinstance(value, Variable):
         return value.text
@@ -56,12 +56,12 @@ def collection(value: Any) -> Any:
     return None if isinstance(value, RawScalar) and value.value is None else value
 
 
-def unwrapped(value: Any) -> Any:
+def unwrap_deep(value: Any) -> Any:
     """Return a value and its whole content as new plain values."""
     if isinstance(value, RawMap) and value.is_cleared:
         return None
     if isinstance(value, dict):
-        return {key: unwrapped(entry) for key, entry in value.items()}
+        return {key: unwrap_deep(entry) for key, entry in value.items()}
     if isinstance(value, list):
-        return list(map(unwrapped, value))
-    return bare(value)
+        return list(map(unwrap_deep, value))
+    return unwrap(value)

@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, own_values, without
-from gocore_etcd._internal.config.plain import dumped, parts, public
-from gocore_etcd._internal.config.pydantic_model import add_excluded, validated
+from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, own_values, without_paths
+from gocore_etcd._internal.config.plain import dump_model, parts, public_part
+from gocore_etcd._internal.config.pydantic_model import add_excluded, validate_model
+from gocore_etcd._internal.config.raw_value import unwrap_deep
 from gocore_etcd._internal.config.typed import Annotation
-from gocore_etcd._internal.config.raw_value import unwrapped
 from gocore_etcd._native import Document
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound="Settings")
 
 
-class Form(Generic[T]):
+class SettingsConverter(Generic[T]):
     """Converts documents to settings of one type."""
 
     def __init__(self, op: str, declared: T | type[T]) -> None:
@@ -37,7 +37,7 @@ class Form(Generic[T]):
         self.is_typed = not isinstance(defaults, Mapping)
         self._kind = type(defaults) if self.is_typed else Mapping
         self._read = _reader(defaults)
-        self.like: T = defaults
+        self.template: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
         self._local = {path: value for path, value in self.defaults.flat().items() if path not in shown}
@@ -46,7 +46,7 @@ class Form(Generic[T]):
 
     def public_defaults(self) -> Document:
         """Return the defaults that may be saved and shown."""
-        return self._without_required(public(self.initial))
+        return self._without_required(public_part(self.initial))
 
     def descriptions(self) -> list[tuple[str, str]]:
         """Return the paths of the fields that have a description, each with it."""
@@ -82,14 +82,14 @@ class Form(Generic[T]):
         # All fields are set in a copy of the current settings. There, such a value is the program's choice, unless it
         # is a secret.
         is_copy = settings.model_fields_set >= current.model_fields_set
-        chosen = Document(dumped(settings, secrets=False)).flat() if is_copy else {}
+        chosen = Document(dump_model(settings, secrets=False)).flat() if is_copy else {}
         own = [*self._local.items(), *Document(own_values(type(settings))).flat().items()]
         changed = [(path, value) for path, value in own if after.get(path) == value != before.get(path)]
         return [path for path, value in changed if value and isinstance(value, str | list) and path not in chosen]
 
     def _without_required(self, settings: Settings) -> Document:
         document = Document(settings)
-        return Document(without(document.nested(), self.required)) if self.required else document
+        return Document(without_paths(document.nested(), self.required)) if self.required else document
 
     def _problem_of_defaults(self) -> str:
         """Return why the stored defaults could not be read again; empty if they can."""
@@ -98,16 +98,16 @@ class Form(Generic[T]):
         except ValueError as error:
             return reason(error)
         if hasattr(settings, "model_dump"):
-            unread = self.defaults.flat().keys() - Document(dumped(settings, exclude_unset=True)).flat().keys()
+            unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
             if unread:
                 return f"{min(unread)}: it is read by another alias than it is written"
         return ""
 
-    def settings(self, document: Document, like: T | None = None) -> T:
+    def settings(self, document: Document, template: T | None = None) -> T:
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
         raw = document._raw()  # noqa: SLF001 - for this package
         if self.is_typed:
-            add_excluded(raw, self.like if like is None else like)
+            add_excluded(raw, self.template if template is None else template)
         settings: T = self._read(raw)
         return settings
 
@@ -125,16 +125,16 @@ def _count(document: Document, key: str, value: object) -> int:
 
 def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
     if isinstance(defaults, Mapping):
-        return unwrapped
+        return unwrap_deep
     kind: Any = type(defaults)
     if hasattr(kind, "model_validate"):
-        # Fields that are written by name must also be readable by name. If an older pydantic cannot do that, `Form`
-        # refuses the defaults.
+        # Fields that are written by name must also be readable by name. If an older pydantic cannot do that,
+        # `SettingsConverter` refuses the defaults.
         names = {"by_alias", "by_name"} & inspect.signature(kind.model_validate).parameters.keys()
         options = dict.fromkeys(names, True)
-        return lambda written: validated(kind, written, options)
+        return lambda raw: validate_model(kind, raw, options)
     read = Annotation(kind, "").reader()
-    return lambda written: read(written, "")
+    return lambda raw: read(raw, "")
 
 
 def has_values(error: BaseException) -> bool:

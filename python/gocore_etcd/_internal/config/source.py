@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy, lifetime
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._time import Timeout, request_timeout_ns
 
@@ -31,11 +31,11 @@ class SourceBase:
 
     def __repr__(self) -> str:
         kind = type(self)
-        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._native.place!r}>"
+        return f"<{kind.__module__.rpartition('.')[0]}.{kind.__name__} {self._native.location!r}>"
 
     def _load(self, timeout: Timeout) -> Call[_native.Document]:
         op, native, nanos = "config.load", self._native, request_timeout_ns("config.load", timeout)
-        return Call(op, lambda: _native.config_load(native, nanos), same)
+        return Call(op, lambda: _native.config_load(native, nanos), keep_result)
 
     def _save(
         self, document: _native.Document | Settings, if_revision: int | None, message: str, timeout: Timeout
@@ -45,7 +45,7 @@ class SourceBase:
             raise invalid(op, "if_revision", "must not be negative")
         wanted = document if isinstance(document, _native.Document) else _native.Document(document)
         message = string(op, "message", message)
-        return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), same)
+        return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), keep_result)
 
     def _history(self, timeout: Timeout) -> Call[list[ConfigVersion]]:
         op, native, nanos = "config.history", self._native, request_timeout_ns("config.history", timeout)
@@ -54,17 +54,17 @@ class SourceBase:
     def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
         op, native = "config.load_version", self._native
         nanos, version = request_timeout_ns(op, timeout), _integer(op, "version", version)
-        return Call(op, lambda: native.load_version(nanos, version), same)
+        return Call(op, lambda: native.load_version(nanos, version), keep_result)
 
     def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
         op, native = "config.rollback", self._native
         nanos, message = request_timeout_ns(op, timeout), string(op, "message", message)
         version, if_revision = _integer(op, "version", version), _integer(op, "if_revision", if_revision)
-        return Call(op, lambda: native.rollback(nanos, version, if_revision, message), same)
+        return Call(op, lambda: native.rollback(nanos, version, if_revision, message), keep_result)
 
     def _forget_history(self, timeout: Timeout) -> Call[None]:
         op, native, nanos = "config.forget_history", self._native, request_timeout_ns("config.forget_history", timeout)
-        return Call(op, lambda: native.forget_history(nanos), nothing)
+        return Call(op, lambda: native.forget_history(nanos), discard_result)
 
     def _changes(self) -> Events[ConfigChange]:
         native = self._native
@@ -97,8 +97,8 @@ def in_etcd(
 ) -> _native.ConfigSource:
     """Return the native source of a configuration in etcd."""
     op = "config.source"
-    native, limit = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return _native.config_source(native, string(op, "name", name), allow_nested_name, history, limit)
+    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return _native.config_source(native, string(op, "name", name), allow_nested_name, history, nanos)
 
 
 def in_file(path: str | os.PathLike[str], name: str) -> _native.ConfigSource:

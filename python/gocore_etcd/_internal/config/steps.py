@@ -1,4 +1,7 @@
-"""How a manager reads, validates and writes settings: sequences of calls, for the blocking API and asyncio."""
+"""How a manager reads, validates and writes settings: sequences of calls, for the blocking API and asyncio.
+
+A candidate is a merged document that becomes the active configuration if it can be converted and is valid.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ConflictError, WrongContextError, invalid
-from gocore_etcd._internal.config.settings import Form, has_values, reason
-from gocore_etcd._internal.shared.call import Call, nothing, same
-from gocore_etcd._internal.shared.handlers import decision, is_async
+from gocore_etcd._internal.config.settings import SettingsConverter, has_values, reason
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.handlers import is_async, predicate_result
 from gocore_etcd._native import Document
-from gocore_etcd._time import DEFAULT_TIMEOUT, Remaining, request_timeout_ns
+from gocore_etcd._time import DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.config.plain import Settings
@@ -25,13 +28,13 @@ T = TypeVar("T", bound="Settings")
 R = TypeVar("R")
 
 Steps: TypeAlias = Generator[Call[Any], Any, R]
-"""The steps of a method, for both ways of waiting. It yields calls and receives their results."""
+"""The steps of a method, for the blocking API and asyncio. It yields calls and receives their results."""
 
-UNLIMITED: Final = Remaining(DEFAULT_TIMEOUT)
+NO_TOTAL_TIMEOUT: Final = RemainingTimeout(DEFAULT_TIMEOUT)
 
 
 @dataclass(slots=True)
-class Active(Generic[T]):
+class ActiveSettings(Generic[T]):
     """Accepted settings and their document."""
 
     document: Document
@@ -49,7 +52,7 @@ class ManagerSteps(Generic[T]):
 
     _name: str
     _native: _native.ConfigManager
-    _form: Form[T]
+    _converter: SettingsConverter[T]
     _validate: Callable[[T], object] | None
 
     def get(self) -> T:
@@ -71,21 +74,21 @@ class ManagerSteps(Generic[T]):
         return active.settings
 
     def _read_steps(self, timeout: Timeout) -> Steps[T]:
-        yield from self._read(Remaining(request_timeout_ns("config.read", timeout)))
+        yield from self._read(RemainingTimeout(request_timeout_ns("config.read", timeout)))
         return self.get()
 
-    def _read(self, left: Remaining, *, watches: bool = False, waits: bool = False) -> Steps[None]:
+    def _read(self, left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> Steps[None]:
         op, native = "config.read", self._native
-        candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), same)
+        candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), keep_result)
         yield from self._accept_or_refuse(candidate, left)
 
     def _write_steps(self, settings: T, timeout: Timeout) -> Steps[None]:
-        yield from self._store(settings, Remaining(request_timeout_ns("config.write", timeout)), self._native.snapshot())
+        yield from self._store(settings, RemainingTimeout(request_timeout_ns("config.write", timeout)), self._native.snapshot())
 
     def _update_steps(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
         if not callable(change) or is_async(change):
             raise TypeError("change must be a plain function")
-        left = Remaining(request_timeout_ns("config.update", timeout))
+        left = RemainingTimeout(request_timeout_ns("config.update", timeout))
         while True:
             yield from self._read(left)
             snapshot = self._native.snapshot()
@@ -99,41 +102,41 @@ class ManagerSteps(Generic[T]):
     def _store(
         self,
         settings: T,
-        left: Remaining,
+        left: RemainingTimeout,
         snapshot: ConfigSnapshot,
         *,
         is_strict: bool = False,
     ) -> Steps[None]:
         op, native = "config.write", self._native
-        self._form.check("settings", settings)
+        self._converter.check("settings", settings)
         written = Document(settings)
         # `settings` may be the active object, changed in place. Restore that, in case the new settings are refused.
         self._restore()
         for path in snapshot.value.overriding_lists:
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
-        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), same)
+        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), keep_result)
         # If another layer overrides a written value, the settings to be stored differ from the merged ones: check
         # both.
         yield from self._accept_or_refuse(candidate, left, None if written == candidate.document else written, settings)
-        self._form.like = settings
+        self._converter.template = settings
 
     def _accept_or_refuse(
         self,
         candidate: ConfigCandidate,
-        left: Remaining = UNLIMITED,
+        left: RemainingTimeout = NO_TOTAL_TIMEOUT,
         written: Document | None = None,
-        like: T | None = None,
+        template: T | None = None,
     ) -> Steps[None]:
         """Activate the candidate, or refuse it and raise the reason."""
         try:
             if written is not None:
-                self._validated(written, like)
-            accepted = self._validated(candidate.document, like)
-            if like is not None:
+                self._convert_and_validate(written, template)
+            accepted = self._convert_and_validate(candidate.document, template)
+            if template is not None:
                 active = self._active()
-                before = self._form.defaults if active.merged is None else active.merged
-                self._form.check_written(like, active.settings, before, candidate.document)
+                before = self._converter.defaults if active.merged is None else active.merged
+                self._converter.check_written(template, active.settings, before, candidate.document)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
@@ -141,7 +144,7 @@ class ManagerSteps(Generic[T]):
             yield Call(
                 "config.write",
                 lambda: _native.config_accept(candidate, left(), document, accepted),
-                nothing,
+                discard_result,
             )
             return
         # Outside the `except` block. Otherwise the new exception would refer to the first one, whose message may
@@ -155,21 +158,21 @@ class ManagerSteps(Generic[T]):
             # Their tracebacks refer to this frame, see `call.result`.
             del cause, refusal
 
-    def _validated(self, document: Document, like: T | None) -> Active[T]:
-        settings = self._form.settings(document, like)
-        if self._validate is not None and decision(self._validate(settings)) is False:
+    def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:
+        settings = self._converter.settings(document, template)
+        if self._validate is not None and predicate_result(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
         converted = Document(settings)
-        return Active(
-            converted, settings, overriding_lists=self._form.overriding_lists(document, converted), merged=document
+        return ActiveSettings(
+            converted, settings, overriding_lists=self._converter.overriding_lists(document, converted), merged=document
         )
 
-    def _active(self) -> Active[T]:
-        active: Active[T] = self._native.get()
+    def _active(self) -> ActiveSettings[T]:
+        active: ActiveSettings[T] = self._native.get()
         return active
 
     def _restore(self) -> None:
         """Undo changes that the program has made to the active settings object."""
         active = self._active()
         if active.is_complete:
-            active.settings = self._form.settings(active.document, active.settings)
+            active.settings = self._converter.settings(active.document, active.settings)

@@ -16,14 +16,14 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.names import Shape, fold, join, joined
-from gocore_etcd._internal.config.notation import NOTATIONS, parsed
-from gocore_etcd._internal.config.pydantic_model import validated
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, bare, collection, unwrapped
+from gocore_etcd._internal.config.names import Shape, fold, join, join_dotted_keys
+from gocore_etcd._internal.config.notation import NOTATIONS, parse_value
+from gocore_etcd._internal.config.pydantic_model import validate_model
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, collection, unwrap, unwrap_deep
 from gocore_etcd._native import config_scalar
 
 Read: TypeAlias = Callable[[Any, str], Any]
-"""Converts a value in the types of ``written.py`` to its field's type. The second argument is its path, for errors."""
+"""Converts a value in the types of ``raw_value.py`` to its field's type. The second argument is its path for errors."""
 
 
 class TypeMismatchError(ValueError):
@@ -31,7 +31,7 @@ class TypeMismatchError(ValueError):
 
     def __init__(self, path: str, wanted: str, value: object, *, is_string: bool = False) -> None:
         """Create the error from the path, the expected type, the value, and whether a string would fit."""
-        value = bare(value)
+        value = unwrap(value)
         found = "null" if value is None else "dict" if isinstance(value, dict) else type(value).__name__
         # In YAML the value may have been written as `no` or `1.10`.
         hint = ": write it in quotes" if is_string and isinstance(value, (bool, float)) else ""
@@ -65,8 +65,8 @@ class Annotation:
         if dataclasses.is_dataclass(self.kind):
             return self.known.get(self.origin) or _dataclass(self)
         if hasattr(self.kind, "model_validate"):
-            return lambda value, _: validated(self.kind, value, {})
-        raise self.unknown()
+            return lambda value, _: validate_model(self.kind, value, {})
+        raise self.unsupported_error()
 
     @property
     def origin(self) -> Any:
@@ -82,14 +82,14 @@ class Annotation:
         """Return the reader of a part of this type."""
         return Annotation(kind, join(self.path, name), self.known).reader()
 
-    def unknown(self) -> TypeError:
+    def unsupported_error(self) -> TypeError:
         """Create the exception for an unsupported type."""
         name = getattr(self.kind, "__name__", self.kind)
         return TypeError(f"{self.path}: a configuration cannot hold {name}: use a plain type, such as str")
 
 
 def _anything(_: Annotation) -> Read:
-    return lambda value, _: unwrapped(value)
+    return lambda value, _: unwrap_deep(value)
 
 
 def _scalar(annotation: Annotation) -> Read:
@@ -98,10 +98,10 @@ def _scalar(annotation: Annotation) -> Read:
     def read(value: Any, path: str) -> Any:
         if kind == "str" and isinstance(value, RawScalar) and value.value is not None:
             return value.text
-        made = None if isinstance(value, dict | list) else config_scalar(bare(value), kind)
-        if made is None:
+        converted = None if isinstance(value, dict | list) else config_scalar(unwrap(value), kind)
+        if converted is None:
             raise TypeMismatchError(path, kind, value, is_string=kind == "str")
-        return made
+        return converted
 
     return read
 
@@ -117,7 +117,7 @@ def _literal(annotation: Annotation) -> Read:
 
 def _choice(choices: list[Any], value: Any, path: str) -> Any:
     """Return the choice that equals the value, else the one with the same text, as in environment variables."""
-    found = bare(value)
+    found = unwrap(value)
     for choice in choices:
         if type(choice) is type(found) and choice == found:
             return choice
@@ -139,7 +139,7 @@ def _enum(annotation: Annotation) -> Read:
         # Outside an `except` block. Otherwise the new exception would refer to the first one, whose message contains
         # the value.
         with suppress(ValueError):
-            return kind(bare(value))
+            return kind(unwrap(value))
         return kind(_choice(choices, value, path))
 
     return read
@@ -152,11 +152,11 @@ def _path(annotation: Annotation) -> Read:
 
 def _notation(annotation: Annotation) -> Read:
     def read(value: Any, path: str) -> Any:
-        found = value.text if isinstance(value, RawScalar) else bare(value)
-        made = parsed(annotation.kind, str(found)) if type(found) in {str, int, float} else None
-        if made is None:
+        found = value.text if isinstance(value, RawScalar) else unwrap(value)
+        converted = parse_value(annotation.kind, str(found)) if type(found) in {str, int, float} else None
+        if converted is None:
             raise TypeMismatchError(path, NOTATIONS[annotation.kind][1], value)
-        return made
+        return converted
 
     return read
 
@@ -169,7 +169,7 @@ def _union(annotation: Annotation) -> Read:
         if is_optional and isinstance(value, RawMap) and value.is_cleared:
             return None
         # Try the value's own type first: for `int | str`, the string "1" stays a string.
-        found = type(bare(value))
+        found = type(unwrap(value))
         ordered = [each for _, each in sorted(readers, key=lambda reader: reader[0] is not found)]
         for each in ordered:
             with suppress(ValueError):
@@ -210,7 +210,7 @@ def _dict(annotation: Annotation) -> Read:
         entries = {} if entries is None else entries
         if not isinstance(entries, dict):
             raise TypeMismatchError(path, "dict", value)
-        return dict(_entries(dict(joined(entries, shape, path)), each, path, ""))
+        return dict(_entries(dict(join_dotted_keys(entries, shape, path)), each, path, ""))
 
     return read
 
@@ -238,14 +238,14 @@ class _Fields:
         self._kind = kind
         self._readers: dict[str, Read] = {}
         self._names: dict[str, str] = {}
-        self._needed: list[str] = []
+        self._required: list[str] = []
 
     def add(self, field: dataclasses.Field[Any], reader: Read) -> None:
         """Add a field."""
         self._readers[field.name] = reader
         self._names.setdefault(fold(field.name), field.name)
         if field.default is field.default_factory is dataclasses.MISSING:
-            self._needed.append(field.name)
+            self._required.append(field.name)
 
     def __call__(self, value: Any, path: str) -> Any:
         """Create an instance. Values without a field are ignored."""
@@ -259,7 +259,7 @@ class _Fields:
             name = key if key in self._readers else self._names.get(fold(key))
             if name is not None and (name == key or name not in entries):
                 given[name] = self._readers[name](entry, join(path, key))
-        for name in self._needed:
+        for name in self._required:
             if name not in given:
                 raise ValueError(f"{join(path, name)}: is missing")
         return self._kind(**given)

@@ -21,21 +21,21 @@ Variant: TypeAlias = tuple[list[str], str, list[str]]
 
 def variants(settings: object) -> list[Variant]:
     """Return the variants that the settings contain."""
-    return list(_below(settings, Any, []))
+    return list(_find_variants(settings, Any, []))
 
 
-def _below(value: Any, kind: Any, path: list[str]) -> Iterator[Variant]:
+def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[Variant]:
     kind = getattr(kind, "__value__", kind)
     members = typing.get_args(kind) if typing.get_origin(kind) in {Union, types.UnionType} else (kind,)
     if isinstance(value, Mapping):
         for key, entry in value.items():
-            yield from _below(entry, _type_of_entries(members), [*path, str(key)])
+            yield from _find_variants(entry, _type_of_entries(members), [*path, str(key)])
         return
     is_variant = len([member for member in members if _has_fields(member)]) > 1
     for key, each, entry in _fields(value):
         if is_variant and typing.get_origin(each) is Literal:
             yield path, key, [str(_plain(choice)) for choice in typing.get_args(each)]
-        yield from _below(entry, each, [*path, key])
+        yield from _find_variants(entry, each, [*path, key])
 
 
 def _type_of_entries(members: tuple[Any, ...]) -> Any:

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, TypeAlias
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string, texts
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.arguments import string, string_map
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import decision
-from gocore_etcd._time import Seconds, limit, nanoseconds, request_timeout_ns
+from gocore_etcd._internal.shared.handlers import predicate_result
+from gocore_etcd._time import Seconds, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._discovery import Instances, ServiceEvent
@@ -36,7 +36,7 @@ def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
     """List the names of all services."""
     op = "discovery.services"
     native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.discovery_services(native, nanos), same)
+    return Call(op, lambda: _native.discovery_services(native, nanos), keep_result)
 
 
 def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
@@ -46,8 +46,8 @@ def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
     return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.read_event)
 
 
-def _accept_or_refuse(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
-    return lambda instance: decision(where(instance))
+def _checked_predicate(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
+    return lambda instance: predicate_result(where(instance))
 
 
 class ServiceViewBase:
@@ -138,12 +138,12 @@ class ServiceViewBase:
     ) -> _native.ServiceCall | None:
         op, required, function = "discovery.pick", {}, None
         if callable(where):
-            function = _accept_or_refuse(where)
+            function = _checked_predicate(where)
         elif where is not None:
             if not isinstance(where, Mapping):
                 raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
-            required = texts(op, "where", where)
-        preferred = {} if prefer is None else texts(op, "prefer", prefer)
+            required = string_map(op, "where", where)
+        preferred = {} if prefer is None else string_map(op, "prefer", prefer)
         name = None if key is None else string(op, "key", key)
         return self._native.call((required, preferred), function, name, bool(weighted))
 
@@ -202,9 +202,9 @@ class ServiceViewBase:
             raise TypeError(f"min_instances must be int, not {type(min_instances).__name__}")
         if min_instances < 0:
             raise invalid(op, "min_instances", "must not be below 0")
-        nanos = limit(op, timeout)
-        return Call(op, lambda: _native.view_wait_synced(native, nanos, min_instances), nothing)
+        nanos = wait_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.view_wait_synced(native, nanos, min_instances), discard_result)
 
     def _changes(self) -> Events[list[Descriptor]]:
         native = self._native
-        return Events(self._client, "discovery.view", lambda: _native.view_changes(native), same)
+        return Events(self._client, "discovery.view", lambda: _native.view_changes(native), keep_result)

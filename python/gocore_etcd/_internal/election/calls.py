@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.held import OwnedBase, single_attempt
-from gocore_etcd._time import Seconds, Timeout, limit, nanoseconds, request_timeout_ns
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -48,7 +48,7 @@ class LeadershipBase(OwnedBase):
     def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
         op, native = "election.proclaim", self._native
         name, nanos = string(op, "identity", identity), request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), nothing)
+        return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), discard_result)
 
     def _leader(self, timeout: Timeout) -> Call[Leader | None]:
         op, native, nanos = "election.leader", self._native, request_timeout_ns("election.leader", timeout)
@@ -96,11 +96,11 @@ def campaign(  # noqa: PLR0917
     """Campaign for a leadership, or try once if the timeout is 0."""
     op = "election.campaign"
     native, name, shown = client._connected(op), string(op, "key", key), string(op, "identity", identity)  # noqa: SLF001
-    nanos, ttl_nanos = limit(op, timeout), nanoseconds(op, "ttl", ttl)
-    made = partial(make, client)
+    nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
+    wrap = partial(make, client)
     if nanos != 0:
-        return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), made)
-    finish = single_attempt(op, name, "another client leads or campaigns", made)
+        return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), wrap)
+    finish = single_attempt(op, name, "another client leads or campaigns", wrap)
     return Call(op, lambda: _native.election_try_campaign(native, name, shown, ttl_nanos), finish)
 
 

@@ -69,16 +69,16 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
     try:
         # `asyncio.timeout` cancels the work and can tell that from a cancellation of this task by others. It has no
         # deadline until the leadership is lost.
-        async with asyncio.timeout(None) as limit:
+        async with asyncio.timeout(None) as deadline:
 
-            def over(lost: bool) -> None:
+            def on_end(lost: bool) -> None:
                 if lost or leadership._client._closing:  # noqa: SLF001
-                    limit.reschedule(loop.time())
+                    deadline.reschedule(loop.time())
 
-            with Subscription(Once(leadership._loss(None)), over, IN_LOOP).begin():  # noqa: SLF001
+            with Subscription(Once(leadership._loss(None)), on_end, IN_LOOP).begin():  # noqa: SLF001
                 return await work(leadership)
     except TimeoutError as error:
-        if limit.expired() and isinstance(error.__cause__, asyncio.CancelledError):
+        if deadline.expired() and isinstance(error.__cause__, asyncio.CancelledError):
             return AGAIN
         raise
 

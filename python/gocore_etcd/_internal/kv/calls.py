@@ -7,11 +7,10 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
-from gocore_etcd._internal.shared.call import Call, same
+from gocore_etcd._internal.shared.call import Call, keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.held import OwnedBase
-from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
-from gocore_etcd._time import limit as wait_limit
+from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 from gocore_etcd._txn import (
     Listing,
     Op,
@@ -47,7 +46,7 @@ class KvBase:
 
     def _get(self, key: Key, revision: int, serializable: bool, timeout: Timeout) -> Call[KeyValue | None]:
         op, native = "kv.get", self._native
-        wanted, at, limit = (
+        wanted, at, nanos = (
             key_bytes(op, "key", key),
             revision_number(op, "revision", revision),
             request_timeout_ns(op, timeout),
@@ -56,37 +55,37 @@ class KvBase:
             raise TypeError(f"serializable must be bool, not {type(serializable).__name__}")
 
         def start() -> _native.Operation:
-            return _native.kv_get(native, limit, wanted, at, serializable)
+            return _native.kv_get(native, nanos, wanted, at, serializable)
 
-        return Call(op, start, same, together=at == 0 and not serializable)
+        return Call(op, start, keep_result, together=at == 0 and not serializable)
 
     def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
             raise TypeError(f"range must be a Range, not {type(range).__name__}: use Range.prefix(...)")
-        native, limit = self._native, request_timeout_ns("kv.list", timeout)
-        return Call("kv.list", lambda: _native.kv_list(native, limit, range), read_listing)
+        native, nanos = self._native, request_timeout_ns("kv.list", timeout)
+        return Call("kv.list", lambda: _native.kv_list(native, nanos, range), read_listing)
 
     def _put(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int]:
         op, native = "kv.put", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        under = lease_id(op, lease)
-        return Call(op, lambda: _native.kv_put(native, limit, wanted, content, under), same)
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
+        lease_number = lease_id(op, lease)
+        return Call(op, lambda: _native.kv_put(native, nanos, wanted, content, lease_number), keep_result)
 
     def _put_with_prev(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[PutResult]:
         op, native = "kv.put_with_prev", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        under = lease_id(op, lease)
-        return Call(op, lambda: _native.kv_put_with_prev(native, limit, wanted, content, under), read_put)
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
+        lease_number = lease_id(op, lease)
+        return Call(op, lambda: _native.kv_put_with_prev(native, nanos, wanted, content, lease_number), read_put)
 
     def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
         op, native = "kv.put_if_absent", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        return Call(op, partial(_native.kv_put_if_absent, native, limit, wanted, content, lease_id(op, lease)), same)
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
+        return Call(op, partial(_native.kv_put_if_absent, native, nanos, wanted, content, lease_id(op, lease)), keep_result)
 
     def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
         op = "kv.wait_for"
-        start = partial(_native.kv_wait_for, self._native, wait_limit(op, timeout), key_bytes(op, "key", key))
-        return Call(op, start, same)
+        start = partial(_native.kv_wait_for, self._native, wait_timeout_ns(op, timeout), key_bytes(op, "key", key))
+        return Call(op, start, keep_result)
 
     def _publish(  # noqa: PLR0917
         self,
@@ -98,18 +97,18 @@ class KvBase:
         timeout: Timeout,
     ) -> Call[P]:
         op, native = "kv.publish", self._native
-        wanted, content, limit = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        start = partial(_native.kv_publish, native, limit, wanted, content, nanoseconds(op, "ttl", ttl), flags)
+        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
+        start = partial(_native.kv_publish, native, nanos, wanted, content, nanoseconds(op, "ttl", ttl), flags)
         return Call(op, start, partial(make, self._client))
 
     def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
         op, native = "kv.delete_with_prev", self._native
-        wanted, limit = as_range(op, key), request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.kv_delete_with_prev(native, limit, wanted), read_listing)
+        wanted, nanos = as_range(op, key), request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.kv_delete_with_prev(native, nanos, wanted), read_listing)
 
     def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
-        native, wanted, limit = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)
-        return Call("kv.delete", lambda: _native.kv_delete(native, limit, wanted), same)
+        native, wanted, nanos = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)
+        return Call("kv.delete", lambda: _native.kv_delete(native, nanos, wanted), keep_result)
 
     def _txn(
         self,
@@ -119,11 +118,11 @@ class KvBase:
         guard: OwnedBase | _native.Guard | None,
         timeout: Timeout,
     ) -> Call[TxnResult]:
-        native, plan, limit = self._native, Op.txn(when, then, otherwise), request_timeout_ns("kv.commit", timeout)
+        native, txn, nanos = self._native, Op.txn(when, then, otherwise), request_timeout_ns("kv.commit", timeout)
         if not isinstance(guard, OwnedBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
-        return Call("kv.commit", lambda: _native.kv_txn(native, limit, plan, guards), read_txn)
+        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), read_txn)
 
     def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, bool, bool]) -> Events[WatchUpdate]:
         op, native = "kv.watch", self._native
@@ -131,4 +130,4 @@ class KvBase:
         for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
             if not isinstance(flag, bool):
                 raise TypeError(f"{name} must be bool, not {type(flag).__name__}")
-        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), same)
+        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), keep_result)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import Value, value_bytes
-from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.held import ReleasableBase
@@ -67,7 +67,7 @@ class PublishedBase(ReleasableBase):
     def _pause(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
         op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
         native, nanos = self._native, request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.pause(nanos, is_paused), nothing)
+        return Call(op, lambda: native.pause(nanos, is_paused), discard_result)
 
     def _release(self, timeout: Timeout) -> Call[None]:
         call = super()._release(timeout)
@@ -105,4 +105,4 @@ class PublicationBase(PublishedBase):
     def _update(self, value: Value, timeout: Timeout) -> Call[None]:
         op, native = "publication.update", self._native
         content, nanos = value_bytes("value", value), request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.update(nanos, content), nothing)
+        return Call(op, lambda: native.update(nanos, content), discard_result)

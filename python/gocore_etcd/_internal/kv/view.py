@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.arguments import Key, key_bytes
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._time import Timeout, limit
+from gocore_etcd._time import Timeout, wait_timeout_ns
 from gocore_etcd._txn import Listing, Range, as_range, read_listing
 
 if TYPE_CHECKING:
@@ -64,8 +64,8 @@ class KvViewBase:
             raise TypeError(f"min_keys must be int, not {type(min_keys).__name__}")
         if min_keys < 0:
             raise invalid(op, "min_keys", "must not be below 0")
-        nanos = limit(op, timeout)
-        return Call(op, lambda: native.wait_synced(nanos, min_keys), nothing)
+        nanos = wait_timeout_ns(op, timeout)
+        return Call(op, lambda: native.wait_synced(nanos, min_keys), discard_result)
 
     def _changes(self) -> Events[int]:
-        return Events(self._client, OP, self._native.changes, same)
+        return Events(self._client, OP, self._native.changes, keep_result)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.arguments import lease_id
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._leases import LeaseInfo
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
@@ -26,30 +26,30 @@ class LeasesBase:
 
     def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
         op, native = "leases.grant", self._native
-        limit, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
-        return Call(op, lambda: _native.leases_grant(native, limit, ttl_nanos), same)
+        nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
+        return Call(op, lambda: _native.leases_grant(native, nanos, ttl_nanos), keep_result)
 
     def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
         op, native = "leases.renew", self._native
-        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_renew(native, limit, number), same)
+        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_renew(native, nanos, number), keep_result)
 
     def _time_to_live(self, lease: LeaseBase | int, keys: bool, timeout: Timeout) -> Call[LeaseInfo | None]:
         op, native = "leases.time_to_live", self._native
-        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
         if not isinstance(keys, bool):
             raise TypeError(f"keys must be bool, not {type(keys).__name__}")
-        return Call(op, lambda: _native.leases_time_to_live(native, limit, number, keys), _read_info)
+        return Call(op, lambda: _native.leases_time_to_live(native, nanos, number, keys), _read_info)
 
     def _list(self, timeout: Timeout) -> Call[list[int]]:
         op, native = "leases.list", self._native
-        limit = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.leases_list(native, limit), same)
+        nanos = request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.leases_list(native, nanos), keep_result)
 
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native
-        limit, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_revoke(native, limit, number), nothing)
+        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_revoke(native, nanos, number), discard_result)
 
 
 def _checked_id(op: str, lease: LeaseBase | int) -> int:

@@ -11,7 +11,7 @@ from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call
 from gocore_etcd._internal.shared.held import OwnedBase, single_attempt
-from gocore_etcd._time import Seconds, Timeout, from_unix_millis, limit, nanoseconds, request_timeout_ns
+from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,12 +52,12 @@ def acquire(
     """Acquire a lock, or try once if the timeout is 0."""
     op = "lock.acquire"
     native, name = client._connected(op), string(op, "key", key)  # noqa: SLF001
-    nanos, ttl_nanos = limit(op, timeout), nanoseconds(op, "ttl", ttl)
+    nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     sharing = (bool(shared), _checked_limit(op, holders))
-    made = partial(make, client)
+    wrap = partial(make, client)
     if nanos != 0:
-        return Call(op, lambda: _native.lock_acquire(native, nanos, name, ttl_nanos, sharing), made)
-    finish = single_attempt(op, name, "another client holds it", made)
+        return Call(op, lambda: _native.lock_acquire(native, nanos, name, ttl_nanos, sharing), wrap)
+    finish = single_attempt(op, name, "another client holds it", wrap)
     return Call(op, lambda: _native.lock_try_acquire(native, -1, name, ttl_nanos, sharing), finish)
 
 
@@ -77,10 +77,10 @@ def try_acquire(
     nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     sharing = (bool(shared), _checked_limit(op, holders))
 
-    def taken(lock: _native.Lock | None) -> L | None:
+    def wrap_if_acquired(lock: _native.Lock | None) -> L | None:
         return None if lock is None else make(client, lock)
 
-    return Call(op, lambda: _native.lock_try_acquire(native, nanos, name, ttl_nanos, sharing), taken)
+    return Call(op, lambda: _native.lock_try_acquire(native, nanos, name, ttl_nanos, sharing), wrap_if_acquired)
 
 
 def _checked_limit(op: str, holders: int | None) -> int | None:

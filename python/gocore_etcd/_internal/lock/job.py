@@ -8,7 +8,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.held import OwnedBase
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, unix_millis
 
@@ -47,7 +47,7 @@ class RunBase(OwnedBase):
     def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
         op, native = "job.fail", self._native
         nanos, why = request_timeout_ns(op, timeout), string(op, "reason", reason)
-        return Call(op, lambda: native.fail(nanos, why), nothing, cancels=False)
+        return Call(op, lambda: native.fail(nanos, why), discard_result, cancels=False)
 
     def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
         # Only the type is stored, because the message may contain secrets.

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._internal.kv.publication import PublishedBase
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string, texts
-from gocore_etcd._internal.shared.call import Call, nothing
+from gocore_etcd._internal.shared.arguments import string, string_map
+from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -42,9 +42,9 @@ class RegistrationBase(PublishedBase):
 
     def _update(self, address: str | None, metadata: Mapping[str, str] | None, timeout: Timeout) -> Call[None]:
         op, native, nanos = "registration.update", self._native, request_timeout_ns("registration.update", timeout)
-        place = None if address is None else string(op, "address", address)
-        facts = None if metadata is None else texts(op, "metadata", metadata)
-        return Call(op, lambda: _native.registration_update(native, nanos, place, facts), nothing)
+        new_address = None if address is None else string(op, "address", address)
+        new_metadata = None if metadata is None else string_map(op, "metadata", metadata)
+        return Call(op, lambda: _native.registration_update(native, nanos, new_address, new_metadata), discard_result)
 
 
 def register(  # noqa: PLR0917
@@ -63,7 +63,7 @@ def register(  # noqa: PLR0917
         raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
     for argument in ("name", "id", "address"):
         string(op, argument, getattr(descriptor, argument))
-    texts(op, "metadata", descriptor.metadata)
+    string_map(op, "metadata", descriptor.metadata)
     native, nanos, ttl_nanos = client._connected(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
 
     def start() -> _native.Operation:

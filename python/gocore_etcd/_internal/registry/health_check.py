@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared.call import same
+from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import Subscription, decision
+from gocore_etcd._internal.shared.handlers import Subscription, predicate_result
 from gocore_etcd._time import Seconds, nanoseconds
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class HealthCheck:
             return None
         connected = client._connected(OP)  # noqa: SLF001
         check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
-        events = Events(client, "registration.check", lambda: requests, same)
+        events = Events(client, "registration.check", lambda: requests, keep_result)
         # Its time behind other handlers would count towards its timeout.
         events.is_urgent = True
         Subscription(events, self._run, runner).begin()
@@ -64,7 +64,7 @@ class HealthCheck:
         try:
             request.reply(failure_of(self._call()))
         except (Exception, SystemExit) as error:  # noqa: BLE001
-            request.reply(raised(error))
+            request.reply(describe_raised(error))
         return None
 
 
@@ -72,7 +72,7 @@ def failure_of(result: object) -> str | None:
     """Return why this result is a failure; None if it is not."""
     # These are true values, but mean a failure.
     if isinstance(result, Exception):
-        return f"it returned {_described(result)}"
+        return f"it returned {_describe_error(result)}"
     if isinstance(result, type) and issubclass(result, Exception):
         return f"it returned {result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
@@ -80,17 +80,17 @@ def failure_of(result: object) -> str | None:
     # A process or the result of `subprocess.run`, which is always a true value.
     if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
-    if decision(result):
+    if predicate_result(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"
 
 
-def raised(error: BaseException) -> str:
+def describe_raised(error: BaseException) -> str:
     """Describe an exception of the function. The core removes credentials."""
-    return f"it raised {_described(error)}"
+    return f"it raised {_describe_error(error)}"
 
 
-def _described(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     # The message of a group only counts its members.
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]

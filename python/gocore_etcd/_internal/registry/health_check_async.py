@@ -18,18 +18,18 @@ class HealthCheck(health_check.HealthCheck):
 
     async def _run(self, request: CheckRequest) -> None:
         # The core reports the timeout. This timeout only cancels the function, so that the next check can start.
-        limit = asyncio.timeout(self._timeout / NANOSECONDS)
+        deadline = asyncio.timeout(self._timeout / NANOSECONDS)
         try:
             result = self._call()
             if inspect.isawaitable(result):
-                async with limit:
+                async with deadline:
                     result = await result
             request.reply(health_check.failure_of(result))
         except asyncio.CancelledError as error:
             if (task := asyncio.current_task()) is None or task.cancelling():
                 raise
             # The function has awaited something else that was cancelled.
-            request.reply(health_check.raised(error))
+            request.reply(health_check.describe_raised(error))
         except (Exception, SystemExit) as error:  # noqa: BLE001
-            if not limit.expired():
-                request.reply(health_check.raised(error))
+            if not deadline.expired():
+                request.reply(health_check.describe_raised(error))

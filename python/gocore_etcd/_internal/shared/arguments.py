@@ -47,7 +47,7 @@ def string(op: str, argument: str, value: str) -> str:
     return value
 
 
-def texts(op: str, argument: str, values: Mapping[str, str]) -> dict[str, str]:
+def string_map(op: str, argument: str, values: Mapping[str, str]) -> dict[str, str]:
     """Check that a mapping has only string keys and values."""
     if not isinstance(values, Mapping):
         raise TypeError(f"{argument} must be a mapping of str to str, not {type(values).__name__}")

@@ -45,12 +45,12 @@ class Call(Generic[T]):
         the end of the current loop iteration."""
 
 
-def same(answer: T) -> T:
+def keep_result(answer: T) -> T:
     """Return the native answer unchanged."""
     return answer
 
 
-def nothing(_: Any) -> None:
+def discard_result(_: Any) -> None:
     """Return None, for a call without a result."""
 
 

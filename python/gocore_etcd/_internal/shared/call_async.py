@@ -95,7 +95,7 @@ class _Mailbox:
         for task in self._tasks:
             work: Any = task.get_coro()
             if not (task.done() or work.cr_suspended or work.cr_running):
-                # Its answer came in the last turn of the loop. Python would warn that it never ran.
+                # Its answer came in the last iteration of the loop. Python would warn that it never ran.
                 task._log_destroy_pending = False  # type: ignore[attr-defined]  # noqa: SLF001
                 work.close()
         self._tasks.clear()

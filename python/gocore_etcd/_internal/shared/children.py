@@ -42,11 +42,11 @@ def _before_exit_of_worker(worker: Any, end: Callable[[], None]) -> None:
         return
     on_exit = worker.on_exit
 
-    def ending(*args: object) -> None:
+    def on_exit_and_end(*args: object) -> None:
         try:
             if on_exit is not None:
                 on_exit(*args)
         finally:
             end()
 
-    worker.on_exit = ending
+    worker.on_exit = on_exit_and_end

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.call import Call, same
+from gocore_etcd._internal.shared.call import Call, keep_result
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import Failure
 from gocore_etcd._time import NANOSECONDS
@@ -155,7 +155,7 @@ class Events(Source[E]):
             why = "deadline exceeded: no event arrived (retryable)"
             raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
         stream, nanos = self._stream, None if seconds is None else int(seconds * NANOSECONDS)
-        return Call(self._op, lambda: stream.ready(nanos), same)
+        return Call(self._op, lambda: stream.ready(nanos), keep_result)
 
     def wait_timeout(self, nanos: int) -> bool:
         """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""

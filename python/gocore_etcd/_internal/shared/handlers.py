@@ -78,7 +78,7 @@ def is_async(function: Callable[..., object]) -> bool:
     )
 
 
-def decision(answer: T) -> T:
+def predicate_result(answer: T) -> T:
     """Return the result of a predicate of the application.
 
     Raises:
@@ -141,9 +141,8 @@ class Subscription:
         """Start calling the handler."""
         try:
             self._wait()
-        except (
-            BaseException
-        ):  # from a signal handler, for example: then nothing refers to the subscription, to cancel it
+        except BaseException:
+            # From a signal handler, for example. Then the caller never gets the subscription and cannot cancel it.
             self.cancel()
             raise
         return self

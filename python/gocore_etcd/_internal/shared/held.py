@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.block_exit import BlockExit
-from gocore_etcd._internal.shared.call import Call, nothing, same
+from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.handlers import Once, Runner, Subscription
 from gocore_etcd._loss import LossReason, read_reason
-from gocore_etcd._time import Timeout, limit, request_timeout_ns
+from gocore_etcd._time import Timeout, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -75,7 +75,7 @@ class ReleasableBase:
         """Release it."""
         op, native = self._release_op, self._native
         nanos = request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.release(nanos), nothing, cancels=False)
+        return Call(op, lambda: native.release(nanos), discard_result, cancels=False)
 
     def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
         """Release it at the end of a ``with`` block. ``error`` is the exception of the body, if any."""
@@ -112,8 +112,8 @@ class LosableBase(ReleasableBase):
     def _loss(self, timeout: Timeout) -> Call[bool]:
         """Wait until it ends. The result is whether it was lost; if not, it was released."""
         op, native = f"{self._op}.wait_lost", self._native
-        nanos = limit(op, timeout)
-        return Call(op, lambda: native.wait_lost(nanos), same)
+        nanos = wait_timeout_ns(op, timeout)
+        return Call(op, lambda: native.wait_lost(nanos), keep_result)
 
 
 class OwnedBase(LosableBase):
@@ -153,8 +153,8 @@ class OwnedBase(LosableBase):
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        under = lease_id(op, lease)
-        return Call(op, lambda: native.put(nanos, wanted, content, under), same)
+        lease_number = lease_id(op, lease)
+        return Call(op, lambda: native.put(nanos, wanted, content, lease_number), keep_result)
 
     def _check_entry(self) -> None:
         if not self._holds():

@@ -38,7 +38,7 @@ class _State:
         """The dispatcher's thread."""
         self.log: _log.Reader | None = None
         self.clients: dict[int, weakref.ref[Closable]] = {}
-        self.closing: set[_Closed] = set()
+        self.closing: set[_CloseWaiter] = set()
 
 
 _state = _State()
@@ -96,7 +96,7 @@ def warn_unclosed(client: Closable, shown: str) -> None:
 
 
 def _begin_close(state: _State, client: Closable) -> None:
-    closed = _Closed(state.closing)
+    closed = _CloseWaiter(state.closing)
     state.closing.add(closed)
     process = dispatch.process()
     try:
@@ -107,12 +107,12 @@ def _begin_close(state: _State, client: Closable) -> None:
         raise
 
 
-class _Closed(dispatch.Waiter):
+class _CloseWaiter(dispatch.Waiter):
     """Waits for one client to be closed."""
 
     during_exit = True
 
-    def __init__(self, closing: set[_Closed]) -> None:
+    def __init__(self, closing: set[_CloseWaiter]) -> None:
         self._closing = closing
         self._done = threads.Signal()
 

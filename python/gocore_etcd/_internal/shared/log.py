@@ -35,10 +35,10 @@ class Reader:
         self._log = Log()
         self._thread = threads.start(self._run, "gocore-etcd-log")
 
-    def stop(self, limit: float) -> None:
-        """Pass on the remaining records, and end within ``limit`` seconds."""
+    def stop(self, timeout: float) -> None:
+        """Pass on the remaining records, and end within ``timeout`` seconds."""
         self._log.close()
-        self._thread.join(limit)
+        self._thread.join(timeout)
 
     def _run(self) -> None:
         while (taken := self._log.take()) is not None:

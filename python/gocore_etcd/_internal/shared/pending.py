@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 
-class Entered(Protocol):
+class _AsyncContextManager(Protocol):
     """An asynchronous context manager."""
 
     async def __aenter__(self) -> Any: ...
@@ -21,7 +21,7 @@ class Entered(Protocol):
     ) -> None: ...
 
 
-T = TypeVar("T", bound=Entered)
+T = TypeVar("T", bound=_AsyncContextManager)
 
 
 class Pending(Coroutine[Any, Any, T]):

@@ -42,7 +42,7 @@ impl Position<'_> {
         }
     }
 
-    fn refused(&self, py: Python<'_>, why: &str) -> PyErr {
+    fn invalid_error(&self, py: Python<'_>, why: &str) -> PyErr {
         raise(py, &invalid(OP, &self.path(), why))
     }
 }
@@ -66,7 +66,7 @@ pub(super) fn plain_value(object: &Bound<'_, PyAny>) -> PyResult<Value> {
 fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
     let py = object.py();
     if depth > MAX_DEPTH {
-        return Err(position.top().refused(py, "is nested too deeply, or contains itself"));
+        return Err(position.top().invalid_error(py, "is nested too deeply, or contains itself"));
     }
     if object.is_none() {
         return Ok(Value::Null);
@@ -76,14 +76,14 @@ fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> Py
         return Ok(boolean.is_true().into());
     }
     if object.is_instance_of::<PyInt>() {
-        let whole = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
-        return whole.map_err(|_| position.refused(py, "is too large: integers have 64 bits"));
+        let integer = object.extract::<i64>().map(Value::from).or_else(|_| object.extract::<u64>().map(Value::from));
+        return integer.map_err(|_| position.invalid_error(py, "is too large: integers have 64 bits"));
     }
     if let Ok(number) = object.cast::<PyFloat>() {
         return Ok(number.value().into());
     }
     if let Ok(text) = object.cast::<PyString>() {
-        return Ok(text.to_str().map_err(|_| position.refused(py, "is not UTF-8: it has surrogates"))?.into());
+        return Ok(text.to_str().map_err(|_| position.invalid_error(py, "is not UTF-8: it has surrogates"))?.into());
     }
     // Copy the items first, so that another thread cannot change the list during the conversion.
     if object.is_instance_of::<PyList>() || object.is_instance_of::<PyTuple>() {
@@ -106,7 +106,7 @@ fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> Py
             let (whose, kind) = (position.path(), key.get_type().name()?);
             return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
         };
-        let key = key.to_str().map_err(|_| position.refused(entry.py(), "has a key that is not UTF-8"))?;
+        let key = key.to_str().map_err(|_| position.invalid_error(entry.py(), "has a key that is not UTF-8"))?;
         map.insert(key.to_owned(), value(&entry, &Position::Key(position, key), depth)?);
     }
     Ok(Value::Map(map))
@@ -114,9 +114,9 @@ fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> Py
 
 /// Converts other objects, such as dataclasses, with the Python function `gocore_etcd._internal.config.plain.plain`.
 fn plain<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
-    static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let py = object.py();
-    let plain = RAW_SCALAR.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
+    let plain = PLAIN.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
         Ok(py.import("gocore_etcd._internal.config.plain")?.getattr("plain")?.unbind())
     });
     plain?.bind(py).call1((object, position.path()))
@@ -177,7 +177,7 @@ pub(super) fn raw_map(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
     class(py, &RAW_MAP, "RawMap")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
 }
 
-/// Returns the class `name` of `gocore_etcd._internal.config.raw`, cached in `class`.
+/// Returns the class `name` of `gocore_etcd._internal.config.raw_value`, cached in `class`.
 fn class<'py>(py: Python<'py>, class: &PyOnceLock<Py<PyAny>>, name: &str) -> PyResult<Bound<'py, PyAny>> {
     let found = class.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
         Ok(py.import("gocore_etcd._internal.config.raw_value")?.getattr(name)?.unbind())

@@ -16,10 +16,10 @@ use crate::shared::operation::Operation;
 
 /// A configuration that Python may accept or refuse. Dropping it changes nothing.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct ConfigCandidate(ForkGuarded<Offer>);
+pub(crate) struct ConfigCandidate(ForkGuarded<PendingCandidate>);
 
 /// A candidate that waits for Python's decision, and its manager.
-struct Offer {
+struct PendingCandidate {
     candidate: Mutex<Option<Candidate<Value>>>,
     shared: Arc<Shared>,
     /// Whether the watch produced it. Then no caller gets the error of a refusal, and it is reported to
@@ -34,11 +34,11 @@ impl ConfigCandidate {
         shared: Arc<Shared>,
         watched: bool,
     ) -> PyResult<Py<PyAny>> {
-        Self(ForkGuarded::new(Offer { candidate: Mutex::new(Some(candidate)), shared, watched })).into_py_any(py)
+        Self(ForkGuarded::new(PendingCandidate { candidate: Mutex::new(Some(candidate)), shared, watched })).into_py_any(py)
     }
 }
 
-impl Offer {
+impl PendingCandidate {
     fn take(&self, op: &'static str) -> Result<Candidate<Value>> {
         let candidate = self.candidate.lock().unwrap_or_else(PoisonError::into_inner).take();
         candidate.ok_or_else(|| failed(ErrorKind::Internal, op, "the candidate was decided on already"))
@@ -61,16 +61,16 @@ impl ConfigCandidate {
     /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
     fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
         let op = "config.refuse";
-        let (next, offer) = enter(py, op, || {
-            let offer = self.0.get(op)?;
-            let next = offer.take(op)?.fall_back(why);
-            if let (Err(error), true) = (&next, offer.watched) {
-                offer.shared.report(error.clone());
+        let (next, pending) = enter(py, op, || {
+            let pending = self.0.get(op)?;
+            let next = pending.take(op)?.fall_back(why);
+            if let (Err(error), true) = (&next, pending.watched) {
+                pending.shared.report(error.clone());
             }
-            Ok((next, offer))
+            Ok((next, pending))
         })?;
         let error = match next {
-            Ok(candidate) => return Self::object(py, candidate, Arc::clone(&offer.shared), offer.watched),
+            Ok(candidate) => return Self::object(py, candidate, Arc::clone(&pending.shared), pending.watched),
             Err(error) => error,
         };
         exception(py, &error)
@@ -101,8 +101,8 @@ pub(crate) fn config_read(
 }
 
 /// Starts computing the configuration that would be active if `document` were stored; the result is a
-/// `ConfigCandidate`. `document` was made from `snapshot`. If `is_strict`, it is a conflict if another client has stored
-/// the same new value.
+/// `ConfigCandidate`. `document` was made from `snapshot`. If `is_strict`, it is a conflict if another client has
+/// stored the same new value.
 #[pyfunction]
 pub(crate) fn config_write(
     py: Python<'_>,
@@ -140,8 +140,8 @@ pub(crate) fn config_accept(
     let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
     enter(py, op, || {
-        let offer = candidate.0.get(op)?;
-        let accept = offer.take(op)?.accept(document, Arc::new(value));
-        Ok(Operation::prepare(&offer.shared.runtime, call, accept, |py, ()| Ok(py.None())))
+        let pending = candidate.0.get(op)?;
+        let accept = pending.take(op)?.accept(document, Arc::new(value));
+        Ok(Operation::prepare(&pending.shared.runtime, call, accept, |py, ()| Ok(py.None())))
     })
 }

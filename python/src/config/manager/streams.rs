@@ -30,8 +30,8 @@ pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult
                 }
             }
         });
-        let offer = move |py: Python<'_>, candidate| ConfigCandidate::object(py, candidate, owner.clone(), true);
-        Ok(EventStream::new(&shared.runtime, op, candidates, offer))
+        let convert = move |py: Python<'_>, candidate| ConfigCandidate::object(py, candidate, owner.clone(), true);
+        Ok(EventStream::new(&shared.runtime, op, candidates, convert))
     })
 }
 
